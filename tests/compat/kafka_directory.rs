@@ -309,7 +309,7 @@ impl ControllerLink for NoController {
 fn replicas_are_where_kafka_left_them(left: &KafkaDirectory) {
     let directory = LogDirectory::open(Arc::new(RealFs::new()), left.copied("replicas")).expect("it can be locked");
     let found = directory.partitions().expect("Kafka's directory is listed");
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    let runtime = raftsman_env::runtime::multi_thread("replicas", 1).build();
     let runtime = runtime.expect("a runtime can be made");
     let link = Arc::new(NoController);
     let manager =

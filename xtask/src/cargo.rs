@@ -100,7 +100,10 @@ pub fn built_binary() -> Result<PathBuf, String> {
 /// Cargo's arguments for the test programs of a crate. `--tests` would add the system tests.
 fn test_targets(name: &str) -> Vec<String> {
     let directory = root().join("crates").join(name);
-    let mut targets = vec![if directory.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned()];
+    let mut targets = Vec::new();
+    if directory.join("src").exists() {
+        targets.push(if directory.join("src/lib.rs").exists() { "--lib" } else { "--bins" }.to_owned());
+    }
     for path in std::fs::read_dir(directory.join("tests")).into_iter().flatten().flatten().map(|entry| entry.path()) {
         if path.join("main.rs").exists() || path.extension().is_some_and(|extension| extension == "rs") {
             targets.push(format!("--test={}", path.file_stem().unwrap_or_default().display()));

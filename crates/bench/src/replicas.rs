@@ -32,7 +32,7 @@ pub fn run(replicas: usize, threads: usize, parent: &Path) -> Result {
 fn measure(directory: &Path, replicas: usize, threads: usize) -> Result {
     fill(directory, replicas)?;
     println!("{replicas} replicas with {BATCHES} batches of 1 KiB each, {threads} threads");
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+    let runtime = raftsman_env::runtime::multi_thread("replicas", 1).build()?;
     let open = |what: &str, aim: &str| -> Result<ReplicaManager> {
         let config = ReplicaConfig { recovery_threads: threads, ..ReplicaConfig::new(BrokerId(1)) };
         let files = free_directory(directory)?;

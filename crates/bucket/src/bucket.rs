@@ -8,9 +8,9 @@ use bytes::Bytes;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt};
-use raftsman_net::runtime::multi_thread;
+use raftsman_env::runtime::multi_thread;
+use raftsman_env::runtime::{Handle, Runtime};
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
-use tokio::runtime::{Handle, Runtime};
 
 use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;

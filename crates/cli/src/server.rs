@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 use raftsman_config::process_environment;
-use raftsman_net::runtime::{block_on, current_thread};
+use raftsman_env::runtime::current_thread;
 use raftsman_server::{MachineCheck, Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::key_value;
@@ -91,10 +91,10 @@ fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
     // During startup a signal ends the process immediately, because a takeover may wait for hours.
     signals::install()?;
     // Operators send SIGQUIT to Kafka for a thread dump, and expect the node to keep running.
-    let quit = block_on(&runtime, async { signal(SignalKind::quit()) });
+    let quit = runtime.block_on(async { signal(SignalKind::quit()) });
     let quit = quit.map_err(Failure::system("cannot handle signals"))?;
     let node = Server::start(config, None).map_err(|error| Failure::Message(error.to_string()))?;
-    let end = block_on(&runtime, wait_for_end(&node, quit))?;
+    let end = runtime.block_on(wait_for_end(&node, quit))?;
     match end {
         End::Signal(name) => {
             tracing::info!("{name}: stopping; a second signal stops immediately");

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_env::task::JoinSet;
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_types::{ErrorCode, TopicPartition};
-use tokio::task::JoinSet;
 
 use crate::{
     Client, ClientError, CommittedOffset, GroupDescription, GroupListing, GroupMember, Offsets,

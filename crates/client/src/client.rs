@@ -3,13 +3,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_net::ExpectedNode;
-use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::sync::{Mutex, watch};
-use tokio::time::Instant;
 
 use crate::retry::Retry;
 use crate::{BrokerAddress, ClientError, ClientOptions, Connection, Metadata};
@@ -52,11 +52,11 @@ struct Inner {
     slots: Mutex<HashMap<(i32, Lane), Slot>>,
     metadata: watch::Sender<Arc<Metadata>>,
     /// For each broker that cannot be reached: the reason of the last failure.
-    unreachable: std::sync::Mutex<BTreeMap<i32, String>>,
+    unreachable: raftsman_env::sync::Mutex<BTreeMap<i32, String>>,
     /// Held during a request for metadata, so that concurrent callers share one request.
     refresh_lock: Mutex<()>,
     /// When the metadata was last refreshed because of its age.
-    refreshed_at: std::sync::Mutex<Instant>,
+    refreshed_at: raftsman_env::sync::Mutex<Instant>,
     /// A round-robin counter that selects the next server, so that a broken one does not get every request.
     turn: AtomicUsize,
 }
@@ -109,9 +109,9 @@ impl Client {
             options,
             slots: Mutex::default(),
             metadata,
-            unreachable: std::sync::Mutex::default(),
+            unreachable: raftsman_env::sync::Mutex::default(),
             refresh_lock: Mutex::default(),
-            refreshed_at: std::sync::Mutex::new(Instant::now()),
+            refreshed_at: raftsman_env::sync::Mutex::new(Instant::now()),
             turn: AtomicUsize::new(0),
         };
         Client { inner: Arc::new(inner), preferred: None }
@@ -161,7 +161,7 @@ impl Client {
             }
             let opened = self.open(id, host, port).await;
             {
-                let mut unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+                let mut unreachable = self.inner.unreachable.lock();
                 match &opened {
                     Ok(_) => drop(unreachable.remove(&id)),
                     Err(error) => drop(unreachable.insert(id, error.to_string())),
@@ -187,7 +187,7 @@ impl Client {
     /// The brokers whose last connection attempt failed, with the reasons. Used only for messages: calls still try
     /// these brokers.
     pub fn unreachable_brokers(&self) -> BTreeMap<i32, String> {
-        let unreachable = self.inner.unreachable.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        let unreachable = self.inner.unreachable.lock();
         unreachable.iter().filter(|(id, _)| **id >= 0).map(|(id, why)| (*id, why.clone())).collect()
     }
 
@@ -248,7 +248,7 @@ impl Client {
     /// server responds.
     pub(crate) async fn recent_metadata(&self) -> Arc<Metadata> {
         let is_old = {
-            let mut refreshed_at = self.inner.refreshed_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+            let mut refreshed_at = self.inner.refreshed_at.lock();
             let is_old = refreshed_at.elapsed() >= self.inner.options.metadata_max_age;
             if is_old {
                 *refreshed_at = Instant::now();

@@ -2,7 +2,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_net::{ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::{ApiKey, Message, Request, Str};
@@ -37,7 +37,7 @@ impl Connection {
         let address = raftsman_net::join_host_port(host, port);
         let broken = |cause: String| ClientError::Connection { address: address.clone(), cause };
         let connect = raftsman_net::connect(host, port, &options.security);
-        let stream = tokio::time::timeout(options.connect_timeout, connect)
+        let stream = raftsman_env::time::timeout(options.connect_timeout, connect)
             .await
             .map_err(|_| broken(format!("no connection within {} ms", options.connect_timeout.as_millis())))?
             .map_err(|error| match error.kind() {
@@ -160,8 +160,8 @@ impl Connection {
             self.on_long_wait.filter(|_| !matches!(key, ApiKey::Produce | ApiKey::Fetch | ApiKey::ShareFetch))?;
         let (pending, done) = oneshot::channel();
         let address = self.address.clone();
-        tokio::spawn(boxed(async move {
-            if tokio::time::timeout(LONG_WAIT, done).await.is_err() {
+        raftsman_env::task::spawn(boxed(async move {
+            if raftsman_env::time::timeout(LONG_WAIT, done).await.is_err() {
                 report(&format!("{address} has not responded to the {} request", key.name()));
             }
         }));

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_types::ErrorCode;
 
 use crate::{Client, ClientError, Connection, Lane};

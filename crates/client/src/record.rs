@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_env::time::system_time;
 use raftsman_types::WallTime;
 
 #[derive(Debug, Clone, Default)]
@@ -49,5 +50,5 @@ pub struct ConsumerRecord {
 
 /// The timestamp of a record that is written now.
 pub(crate) fn now_ms() -> i64 {
-    WallTime::from(std::time::SystemTime::now()).0
+    WallTime::from(system_time()).0
 }

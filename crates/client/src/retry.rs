@@ -1,7 +1,7 @@
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, sleep_until};
 use raftsman_types::Backoff;
-use tokio::time::Instant;
 
 use crate::{ClientError, ClientOptions};
 
@@ -53,7 +53,7 @@ impl Retry {
         if let Some(report) = self.on_long_wait.filter(|_| self.started.elapsed() >= LONG_WAIT) {
             report(&why());
         }
-        tokio::time::sleep_until((Instant::now() + self.next).min(self.deadline)).await;
+        sleep_until((Instant::now() + self.next).min(self.deadline)).await;
         self.next = self.backoff.after(self.next);
         Ok(())
     }

@@ -1,8 +1,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, sleep_until};
 use tokio::sync::Mutex;
-use tokio::time::Instant;
 
 /// Delays a connection's requests for the throttle time that the server has returned (KIP-219). The server would
 /// not read them meanwhile, and their timeouts would keep running.
@@ -35,7 +35,7 @@ impl Throttle {
         let _turn = self.queue.lock().await;
         let until = self.opened + Duration::from_millis(self.until_ms.load(Ordering::Relaxed));
         if until > Instant::now() {
-            tokio::time::sleep_until(until).await;
+            sleep_until(until).await;
         }
     }
 }

@@ -11,8 +11,8 @@ use fake_broker::{FakeBroker, Reaction};
 use raftsman_client::{
     Client, ClientOptions, ConsumerOptions, Delivery, Fetcher, Lane, Producer, ProducerOptions, ProducerRecord, StartAt,
 };
+use raftsman_env::time::Instant;
 use raftsman_types::{ErrorCode, TopicPartition};
-use tokio::time::Instant;
 
 async fn producer(broker: &FakeBroker) -> Producer {
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use parking_lot::Mutex;
-use tokio::time::{Instant, timeout_at};
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, timeout_at};
 
 use crate::table::CHECK_FAILED;
 use crate::{Condition, Kind};
@@ -139,7 +140,7 @@ impl Source {
         let reading = async {
             let turn = turn.clone().lock_owned().await;
             let source = self.clone();
-            tokio::task::spawn_blocking(move || {
+            spawn_blocking(move || {
                 let _turn = turn;
                 (source.read)()
             })
@@ -175,31 +176,35 @@ mod tests {
         all.into_iter().map(|it| (it.message, it.age.map(|age| age.as_secs()))).collect()
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_failure_appears_after_its_grace_and_keeps_its_age_until_it_is_cleared() {
-        let conditions = NodeConditions::default();
-        conditions.raise_after(5 * SECOND, "a", Condition::new(&BACKUP_FAILING, "first"));
-        tokio::time::sleep(4 * SECOND).await;
-        conditions.raise_after(5 * SECOND, "a", Condition::new(&BACKUP_FAILING, "second"));
-        assert_eq!(shown(&conditions).await, []);
-        tokio::time::sleep(SECOND).await;
-        conditions.clear(&BACKUP_FAILING, "b");
-        assert_eq!(shown(&conditions).await, [("second".to_owned(), Some(5))]);
-        conditions.clear(&BACKUP_FAILING, "a");
-        assert_eq!(shown(&conditions).await, []);
+    #[test]
+    fn a_failure_appears_after_its_grace_and_keeps_its_age_until_it_is_cleared() {
+        raftsman_sim_env::run(0, async || {
+            let conditions = NodeConditions::default();
+            conditions.raise_after(5 * SECOND, "a", Condition::new(&BACKUP_FAILING, "first"));
+            raftsman_env::time::sleep(4 * SECOND).await;
+            conditions.raise_after(5 * SECOND, "a", Condition::new(&BACKUP_FAILING, "second"));
+            assert_eq!(shown(&conditions).await, []);
+            raftsman_env::time::sleep(SECOND).await;
+            conditions.clear(&BACKUP_FAILING, "b");
+            assert_eq!(shown(&conditions).await, [("second".to_owned(), Some(5))]);
+            conditions.clear(&BACKUP_FAILING, "a");
+            assert_eq!(shown(&conditions).await, []);
+        });
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn events_end_automatically_and_then_do_not_displace_later_ones() {
-        let conditions = NodeConditions::default();
-        for subject in 0..MAX_SUBJECTS + 5 {
-            conditions.raise_for(SECOND, &subject.to_string(), Condition::new(&BACKUP_FAILING, "old"));
-        }
-        assert_eq!(shown(&conditions).await.len(), MAX_SUBJECTS);
-        tokio::time::sleep(SECOND).await;
-        assert_eq!(shown(&conditions).await, []);
-        conditions.raise_for(SECOND, "new", Condition::new(&BACKUP_FAILING, "new"));
-        assert_eq!(shown(&conditions).await, [("new".to_owned(), Some(0))]);
+    #[test]
+    fn events_end_automatically_and_then_do_not_displace_later_ones() {
+        raftsman_sim_env::run(0, async || {
+            let conditions = NodeConditions::default();
+            for subject in 0..MAX_SUBJECTS + 5 {
+                conditions.raise_for(SECOND, &subject.to_string(), Condition::new(&BACKUP_FAILING, "old"));
+            }
+            assert_eq!(shown(&conditions).await.len(), MAX_SUBJECTS);
+            raftsman_env::time::sleep(SECOND).await;
+            assert_eq!(shown(&conditions).await, []);
+            conditions.raise_for(SECOND, "new", Condition::new(&BACKUP_FAILING, "new"));
+            assert_eq!(shown(&conditions).await, [("new".to_owned(), Some(0))]);
+        });
     }
 
     #[tokio::test]

@@ -1,17 +1,18 @@
 use std::io;
 use std::path::PathBuf;
-use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Weak};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::{BoxFuture, Handle, Runtime, boxed, current_thread};
+use raftsman_env::sync::Mutex;
+use raftsman_env::sync::mpsc::SyncSender;
+use raftsman_env::task::JoinSet;
+use raftsman_env::thread::{self, JoinHandle};
+use raftsman_env::time::{sleep, timeout};
 use raftsman_metadata::BrokerState;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
 use raftsman_net::overload::extend;
-use raftsman_net::runtime::{BoxFuture, block_on, boxed, current_thread};
 use raftsman_net::{ControllerLimiter, NetworkMetrics};
-use tokio::runtime::{Handle, Runtime};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::ActorConfig;
@@ -116,7 +117,7 @@ impl Controller {
             clients: clients.clone(),
             recovery: recovery.clone(),
         };
-        let (ready, readiness) = std::sync::mpsc::sync_channel(1);
+        let (ready, readiness) = raftsman_env::sync::mpsc::sync_channel(1);
         let (_, raft_thread) = spawn("raft", Box::pin(raft.run(storage, ready, stopped)))?;
         // The Raft thread reports readiness once it has read its log. If the thread exits earlier, `recv` fails.
         let stopped_early = |_| StartError::Raft("Raft stopped during startup".to_owned());
@@ -162,8 +163,8 @@ fn runtime() -> io::Result<Runtime> {
 fn spawn(name: &str, work: BoxFuture<'static, ()>) -> Result<(Handle, JoinHandle<()>), StartError> {
     let runtime = runtime().map_err(StartError::Thread)?;
     let handle = runtime.handle().clone();
-    let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(move || {
-        block_on(&runtime, work);
+    let thread = thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(move || {
+        runtime.block_on(work);
         runtime.shutdown_timeout(STOP_TIMEOUT);
     });
     Ok((handle, thread.map_err(StartError::Thread)?))
@@ -223,7 +224,7 @@ impl RaftThread {
         let controller = ControllerService::server(quorum.clone(), states.clone(), self.inputs, self.feeders);
         let routes = tonic::service::Routes::new(RaftService::server(quorum.clone())).add_service(controller);
         let routes = routes.add_service(RunningNotice::server(&quorum));
-        let mut tasks = tokio::task::JoinSet::new();
+        let mut tasks = JoinSet::new();
         for task in quorum.tasks(&self.config) {
             tasks.spawn(task);
         }
@@ -264,7 +265,7 @@ async fn serve(
     routes: tonic::service::Routes,
     clients: Option<KafkaClients>,
 ) -> io::Result<()> {
-    let mut others = tokio::task::JoinSet::new();
+    let mut others = JoinSet::new();
     if let Some(clients) = &clients {
         for listener in &clients.secondary {
             let acceptor = Acceptor::new(listener.name.clone(), listener.socket.try_clone()?)?;
@@ -274,8 +275,8 @@ async fn serve(
     }
     let kafka = clients.map(|clients| (clients.threads, clients.security));
     tokio::select! {
-        served = serve_controller(first, limiter, routes, kafka) => served.map_err(io::Error::other),
-        Some(served) = others.join_next() => served?.map_err(io::Error::other),
+        () = serve_controller(first, limiter, routes, kafka) => Ok(()),
+        Some(served) = others.join_next() => Ok(served?),
     }
 }
 
@@ -375,10 +376,10 @@ impl ControllerHandle {
         }
         let is_fenced = |_: &u64| feed.image().broker(health.node_id).is_none_or(|b| b.state == BrokerState::Fenced);
         let mut versions = feed.watch_version();
-        let was_fenced = tokio::time::timeout(FENCING_TIMEOUT, versions.wait_for(is_fenced)).await.is_ok();
+        let was_fenced = timeout(FENCING_TIMEOUT, versions.wait_for(is_fenced)).await.is_ok();
         if was_fenced {
             // Give the fencing entry time to reach the other brokers.
-            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+            sleep(HEARTBEAT_INTERVAL).await;
         }
     }
 
@@ -389,10 +390,9 @@ impl ControllerHandle {
         let Some(quorum) = self.quorum.upgrade().filter(|_| own.voters > 1) else { return };
         quorum.election.prepare_to_stop();
         let has_successor = |now: &ControllerHealth| now.active_controller.is_some_and(|id| id != own.node_id);
-        if own.is_active && tokio::time::timeout(extend(HANDOVER_TIMEOUT), health.wait_for(has_successor)).await.is_ok()
-        {
+        if own.is_active && timeout(extend(HANDOVER_TIMEOUT), health.wait_for(has_successor)).await.is_ok() {
             // The brokers find the successor through their heartbeats.
-            tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+            sleep(HEARTBEAT_INTERVAL).await;
         }
     }
 

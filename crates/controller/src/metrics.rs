@@ -1,7 +1,8 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
@@ -91,7 +92,7 @@ impl ControllerMetrics {
 
     /// Whether this controller's last outage ended so long ago that unreachable brokers know that they are fenced.
     pub fn has_recovered(&self) -> bool {
-        self.recovery.lock().has_ended(tokio::time::Instant::now())
+        self.recovery.lock().has_ended(Instant::now())
     }
 
     /// How long the current flush of the metadata store has been running. Zero if there is none.
@@ -107,7 +108,7 @@ impl ControllerMetrics {
     /// Collects the current metrics. Returns `None` if the controller has stopped.
     pub async fn measure(&self) -> Option<ControllerMeasures> {
         let quorum = self.quorum.upgrade()?;
-        let raft = tokio::time::timeout(RAFT_TIMEOUT, quorum.node.measure()).await.ok().flatten();
+        let raft = timeout(RAFT_TIMEOUT, quorum.node.measure()).await.ok().flatten();
         let image = quorum.node.feed().image();
         Some(ControllerMeasures {
             health: self.health.borrow().clone(),

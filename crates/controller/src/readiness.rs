@@ -4,9 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_net::tick::sleep_until_tick;
-use tokio::time::Instant;
 
 use crate::raft::Quorum;
 

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use raftsman_env::thread;
+use raftsman_env::time::timeout;
+
 use crate::config::ControllerConfig;
 use crate::raft::{StoppedController, Storage, set_aside, wait_for_leader};
 use crate::start_error::StartError;
@@ -51,10 +54,10 @@ pub(crate) fn open_or_rebuild(config: &ControllerConfig) -> Result<StoppedContro
 }
 
 fn has_active_peer(config: &ControllerConfig) -> Result<bool, StartError> {
-    let waiting = async { tokio::time::timeout(PEER_TIMEOUT, wait_for_leader(config)).await.is_ok() };
+    let waiting = async { timeout(PEER_TIMEOUT, wait_for_leader(config)).await.is_ok() };
     // The calling thread may already be inside a runtime.
-    let found = std::thread::scope(|scope| {
-        let thread = std::thread::Builder::new().spawn_scoped(scope, || raftsman_net::runtime::run(waiting))?;
+    let found = thread::scope(|scope| {
+        let thread = thread::Builder::new().spawn_scoped(scope, || raftsman_env::runtime::run(waiting))?;
         thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
     found.map_err(StartError::Thread)

@@ -3,18 +3,18 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, StatusCode};
-use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::features::check_user_groups;
 use raftsman_metadata::{MetadataImage, Permission};
 use raftsman_net::{SaslServer, TokenRejection};
 use raftsman_sasl::{Identity, token_digest};
 use raftsman_types::{Caller, Principal, WallTime};
-use tokio::time::Instant;
 
 /// How long a token is accepted without another signature check and audit log line.
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
@@ -115,7 +115,7 @@ pub(crate) fn check_cluster(image: &MetadataImage, identity: &Identity) -> Resul
 }
 
 fn time_left(identity: &Identity) -> Duration {
-    let left_ms = identity.expires.map_or(0, |expires| expires.0.saturating_sub(WallTime::from(SystemTime::now()).0));
+    let left_ms = identity.expires.map_or(0, |expires| expires.0.saturating_sub(WallTime::from(system_time()).0));
     Duration::from_millis(left_ms.try_into().unwrap_or(0)).min(MAX_LIFETIME)
 }
 

@@ -3,15 +3,15 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use axum::Router;
 use raftsman_broker::api::BrokerState;
 use raftsman_config::ProxyOptions;
+use raftsman_env::runtime::current_thread;
+use raftsman_env::thread::{self, JoinHandle};
 use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
 use raftsman_net::panics::contain;
-use raftsman_net::runtime::{block_on, current_thread};
 use tokio::sync::oneshot;
 
 use crate::console::{ConsoleOptions, LOGGER, Parts};
@@ -53,7 +53,7 @@ const API_LIMITS: HttpLimits = HttpLimits {
 /// The runtime does not take the socket.
 pub fn serve_health(socket: ListeningSocket, node: NodeHandles) -> io::Result<()> {
     let acceptor = Acceptor::new("health".into(), socket)?;
-    tokio::spawn(serve_http(acceptor, router::health(node), HEALTH_LIMITS));
+    raftsman_env::task::spawn(serve_http(acceptor, router::health(node), HEALTH_LIMITS));
     Ok(())
 }
 
@@ -139,13 +139,13 @@ impl HttpThread {
             };
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
-            if let Err(panicked) = contain("a task of an HTTP listener", || block_on(&runtime, until_stopped)) {
+            if let Err(panicked) = contain("a task of an HTTP listener", || runtime.block_on(until_stopped)) {
                 tracing::error!(target: LOGGER, "the {name} of this node has stopped: {panicked}");
             }
             // A name that is being looked up must not hold up the stop.
             runtime.shutdown_background();
         };
-        let thread = std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(run)?;
+        let thread = thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(run)?;
         Ok(HttpThread { address, proxy_metrics: None, stop: Some(stop), thread: Some(thread) })
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::body::{Body, HttpBody};
 use bytes::Bytes;
 use futures::StreamExt;
+use raftsman_env::time::{Instant, timeout_at};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, timeout_at};
 
 /// An upload needs a slot once more than this has arrived.
 const FREE_BYTES: usize = 64 << 10;

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{LinkState, NoteKind};
 use raftsman_protocol::messages::alter_link::LinkSync;
 use tokio::sync::Notify;
-use tokio::time::Instant;
 
 use crate::error::LinkError;
 use crate::late_commits::known_late_commits;

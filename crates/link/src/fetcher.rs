@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_client::{ClientError, ClientOptions, Connection, OffsetAt};
+use raftsman_env::time::{Instant, sleep, sleep_until};
 use raftsman_net::ExpectedNode;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
@@ -12,7 +13,6 @@ use raftsman_protocol::{Records, Str};
 use raftsman_records::BatchHeader;
 use raftsman_replica::{AppendError, FetchRead, HeldWakes, Isolation, MirrorChange, MirrorLog};
 use raftsman_types::{BrokerId, ErrorCode, Offset, TopicIdPartition, Uuid};
-use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::error::{CopyError, SourceError};
 use crate::rules::batches::read_batches;

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResource, Link, NoteKind, Settings};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{LinkSync, SourceGroupConfig, SourceGroupConfigs};
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_settings::group;
-use tokio::time::Instant;
 
 use crate::error::LinkError;
 use crate::offsets::GROUPS_PER_REQUEST;

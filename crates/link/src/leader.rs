@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::runtime::boxed;
+use raftsman_env::task::{AbortHandle, JoinSet};
+use raftsman_env::time::{sleep, timeout};
 use raftsman_metadata::{CopyFailure, LinkState, MetadataImage};
-use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataResponse, MetadataResponseTopic};
 use raftsman_replica::{AppendError, MirrorChange};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
-use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{sleep, timeout};
 
 use crate::error::SourceError;
 use crate::fetcher::{Fetcher, SourceBroker};

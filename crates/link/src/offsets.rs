@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{Link, LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::MovedGroupOffset;
@@ -15,7 +16,6 @@ use raftsman_protocol::messages::commit_link_offsets::{
 };
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use raftsman_types::{BrokerId, ErrorCode, Offset, TopicId, Uuid};
-use tokio::time::Instant;
 
 use crate::error::{ClusterError, SourceError};
 use crate::round::Round;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::FAILOVER_OFFSETS;
+use raftsman_env::time::timeout;
 use raftsman_metadata::{LinkState, MetadataImage, NoteKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, LinkSync, MirrorUpdate};
@@ -93,7 +94,7 @@ pub(crate) async fn cap_offsets(link: &RunningLink, image: &MetadataImage, updat
     }
     let subject = format!("{} {}", link.name, topics[0].topic_id);
     let mut groups = Vec::new();
-    let why = match tokio::time::timeout(MAX_FAILOVER_WAIT, rewind_group_offsets(&link.host, image, topics)).await {
+    let why = match timeout(MAX_FAILOVER_WAIT, rewind_group_offsets(&link.host, image, topics)).await {
         Ok(Ok(waiting)) if waiting.is_empty() => return link.host.conditions.clear(&FAILOVER_OFFSETS, &subject),
         Ok(Ok(waiting)) => {
             groups.push((*waiting[0].subject).into());

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::{sleep, timeout};
 use raftsman_metadata::{Link, LinkAction, LinkState, MetadataImage, Mirror, NoteKind, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync};
 use raftsman_protocol::messages::describe_links::{DescribedLink, LinkNote};
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
 
 use crate::error::ClusterError;
 use crate::rules::note;

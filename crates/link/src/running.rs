@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_conditions::NodeConditions;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{Link, MetadataImage};
-use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
@@ -15,7 +17,6 @@ use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, Describe
 use raftsman_replica::{Clock, ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, Counter, Offset, TopicId, TopicIdPartition};
 use tokio::sync::{Notify, watch};
-use tokio::time::Instant;
 
 use crate::credentials::CredentialSettings;
 use crate::error::ClusterError;
@@ -132,7 +133,7 @@ impl RunningLink {
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let (sender, result) = tokio::sync::oneshot::channel();
     let work: Box<dyn FnOnce() + Send> = Box::new(move || drop(sender.send(work())));
-    tokio::task::spawn_blocking(work);
+    spawn_blocking(work);
     match result.await {
         Ok(result) => result,
         Err(_) => std::future::pending().await,

@@ -1,16 +1,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_client::OffsetAt;
 use raftsman_client::link_status::is_checked_within;
 use raftsman_conditions::Condition;
+use raftsman_env::runtime::{BoxFuture, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::{LinkAction, LinkSettings, MetadataImage, NoteKind, SourceProperties, features};
-use raftsman_net::runtime::{BoxFuture, boxed};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterNote, LinkSync, SourceTopic};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink, LinkNote};
-use tokio::task::JoinSet;
 
 use crate::conditions::warnings;
 use crate::error::{LinkError, SettingsError, SourceError};
@@ -120,7 +121,7 @@ impl LinkService {
     /// Describes the link after a new comparison with its source, or in its current state if the comparison times out.
     pub fn checked<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Option<DescribedLink>> {
         Box::pin(async move {
-            let started = tokio::time::Instant::now();
+            let started = Instant::now();
             loop {
                 let waited = started.elapsed();
                 self.start_check(Some(name));
@@ -128,7 +129,7 @@ impl LinkService {
                 if is_checked_within(&link, waited) || waited > ACCOUNT_TIMEOUT {
                     return Some(link);
                 }
-                tokio::time::sleep(ACCOUNT_POLL_INTERVAL).await;
+                sleep(ACCOUNT_POLL_INTERVAL).await;
             }
         })
     }
@@ -175,7 +176,7 @@ impl LinkService {
                     _ => self.check(request).await,
                 }
             };
-            let notes = tokio::time::timeout(CHECK_TIMEOUT, reading).await.map_err(late)??;
+            let notes = timeout(CHECK_TIMEOUT, reading).await.map_err(late)??;
             Ok(notes
                 .into_iter()
                 .map(|LinkNote { kind, subject, message, .. }| AlterNote { kind, subject, message })

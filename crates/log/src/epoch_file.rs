@@ -1,7 +1,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use raftsman_env::sync::{Mutex, MutexGuard};
 use raftsman_types::LeaderEpoch;
 
 use crate::atomic_file::{read_rebuildable, write_renamed};
@@ -127,6 +127,6 @@ impl EpochFile {
     }
 
     fn versions(&self) -> MutexGuard<'_, FileVersions> {
-        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
+        self.versions.lock()
     }
 }

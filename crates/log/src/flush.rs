@@ -1,7 +1,8 @@
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::Offset;
 
 use crate::atomic_file::parent;
@@ -156,7 +157,7 @@ impl FlushTicket {
 
     /// Runs a step of the sync, unless a sync of the log has failed. Records the step's own failure.
     fn unless_failed<T>(&self, step: impl FnOnce() -> Result<T, StorageError>) -> Result<T, StorageError> {
-        let mut failure = self.sync_failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failure = self.sync_failure.lock();
         if let Some(error) = &*failure {
             return Err(error.clone());
         }

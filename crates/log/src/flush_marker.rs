@@ -8,8 +8,8 @@
 //! releases up to 0.3.0, which would not lower it when they truncate the log.
 
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use raftsman_env::sync::{Mutex, MutexGuard};
 use raftsman_types::Offset;
 
 use crate::atomic_file::{move_marker, remove_if_exists};
@@ -119,7 +119,7 @@ impl FlushMarker {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -5,7 +5,9 @@
 //! they cannot open a directory whose flushed records may exist only in the journal.
 
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+
+use raftsman_env::process::PerProcess;
+use raftsman_env::sync::Mutex;
 
 use crate::atomic_file::{read_small, write_atomically};
 use crate::error::StorageError;
@@ -20,11 +22,11 @@ const ADVICE: &str = " (start the Raftsman that wrote this, and stop it cleanly)
 
 /// Serializes all writes of `meta.properties`. The lock is global because the node writes the file without access to
 /// the directory's `Journal`. Writes are rare, so contention does not matter.
-static WRITING: Mutex<()> = Mutex::new(());
+static WRITING: PerProcess<Mutex<()>> = PerProcess::new(Mutex::default);
 
 /// Replaces `meta.properties` durably, preserving the `+journal` mark on its version.
 pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) -> Result<(), StorageError> {
-    let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = WRITING.lock();
     let path = directory.join(NAME);
     let is_marked = read_small(fs, &path)?.is_some_and(|old| has_mark(&old));
     write_atomically(fs, &path, with_mark(text, is_marked).as_bytes())
@@ -32,7 +34,7 @@ pub(crate) fn write_identity(fs: &dyn FileSystem, directory: &Path, text: &str) 
 
 /// Sets or removes the `+journal` mark in `meta.properties` durably. The other lines stay as they are.
 pub(crate) fn set_journal_mark(fs: &dyn FileSystem, directory: &Path, is_marked: bool) -> Result<(), StorageError> {
-    let _guard = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = WRITING.lock();
     let path = directory.join(NAME);
     let old = match read_small(fs, &path) {
         // The startup has read the file and updated its backup, so the two have the same properties.

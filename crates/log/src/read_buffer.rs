@@ -1,9 +1,8 @@
 //! A pool of buffers for large reads. Buffers are reused because zeroing a new one and mapping its pages
 //! costs more than the read itself.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use bytes::Bytes;
+use raftsman_env::sync::{Mutex, MutexGuard};
 
 /// The minimum size of a pooled buffer. The allocator serves smaller buffers without mapping new pages.
 const RECYCLED_FROM_BYTES: usize = 64 << 10;
@@ -54,7 +53,7 @@ impl BufferPool {
     /// Locks and returns the list of unused buffers, or returns `None` if buffers of this length are not pooled.
     fn spare_for(&self, length: usize) -> Option<MutexGuard<'_, Vec<Vec<u8>>>> {
         let is_kept = (RECYCLED_FROM_BYTES..=MAX_SPARE_BYTES).contains(&length);
-        is_kept.then(|| self.spare.lock().unwrap_or_else(PoisonError::into_inner))
+        is_kept.then(|| self.spare.lock())
     }
 }
 
@@ -109,7 +108,7 @@ mod tests {
         static POOL: BufferPool = BufferPool::new();
         drop(Vec::from_iter((0..20).map(|_| read(&POOL, MIB, "a"))));
         drop(read(&POOL, MAX_SPARE_BYTES + 1, "b"));
-        assert_eq!(POOL.spare.lock().unwrap().len(), MAX_SPARE_BYTES / MIB);
+        assert_eq!(POOL.spare.lock().len(), MAX_SPARE_BYTES / MIB);
         assert_eq!(read(&POOL, MIB / 2, "c").1, 0);
     }
 }

@@ -1,15 +1,16 @@
-use std::sync::LazyLock;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
+use raftsman_env::process::PerProcess;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_types::{MonotonicTime, WallTime};
 
 pub(crate) fn monotonic_time() -> MonotonicTime {
-    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    static START: PerProcess<Instant> = PerProcess::new(Instant::now);
     MonotonicTime::from_start(START.elapsed())
 }
 
 pub(crate) fn wall_time() -> WallTime {
-    SystemTime::now().into()
+    system_time().into()
 }
 
 /// Returns the duration until `time`, or zero if `time` is in the past.

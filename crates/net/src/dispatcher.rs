@@ -3,9 +3,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_protocol::Frame;
 use raftsman_types::{Caller, Principal};
 
@@ -89,7 +90,7 @@ impl Dispatched {
     /// Delays the result by `delay`.
     pub(crate) fn after(self, delay: Duration) -> Dispatched {
         let response = async move {
-            tokio::time::sleep(delay).await;
+            sleep(delay).await;
             self.response.await
         };
         Dispatched { response: Box::pin(response), overlaps: false }

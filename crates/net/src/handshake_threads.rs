@@ -1,14 +1,16 @@
 use std::cell::Cell;
 use std::io;
 use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::runtime::{Handle, Runtime};
-use tokio::task::JoinSet;
+use raftsman_env::process::PerProcess;
+use raftsman_env::runtime::{Handle, Runtime, multi_thread};
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::JoinSet;
+use raftsman_env::thread;
+use raftsman_env::time::Instant;
 
 use crate::platform::lower_priority;
-use crate::runtime::multi_thread;
 
 const MAX_THREADS: usize = 8;
 /// The maximum sleep after one poll of a handshake (see [`with_rests`]). A thread normally sleeps for as long as the
@@ -20,7 +22,7 @@ const LISTENERS_NICENESS: i32 = 5;
 
 /// Runs TLS handshakes and password checks for the HTTP listeners. Kafka listeners have separate threads, so that a
 /// health probe does not wait behind thousands of clients.
-pub(crate) static HTTP_HANDSHAKES: HandshakeThreads = HandshakeThreads::for_listeners();
+pub(crate) static HTTP_HANDSHAKES: PerProcess<HandshakeThreads> = PerProcess::new(HandshakeThreads::for_listeners);
 
 /// A thread pool for TLS handshakes and password checks. A handshake takes about a millisecond of CPU time, and must
 /// not delay requests or Raft votes. The pool has one thread per two CPUs, and each thread is busy at most half of the
@@ -47,7 +49,7 @@ impl HandshakeThreads {
         work: impl Future<Output = io::Result<T>> + Send + 'static,
     ) -> io::Result<T> {
         let mut task = JoinSet::new();
-        task.spawn_on(with_rests(work), &self.handle()?);
+        task.insert(self.handle()?.spawn(with_rests(work)));
         let ended = task.join_next().await.and_then(Result::ok);
         ended.unwrap_or_else(|| Err(io::Error::other("the threads for handshakes have ended")))
     }
@@ -63,15 +65,16 @@ impl HandshakeThreads {
 
     /// Blocks all threads of the pool until the returned senders are dropped.
     #[cfg(test)]
-    pub(crate) fn occupy(&self) -> Vec<std::sync::mpsc::Sender<()>> {
+    pub(crate) fn occupy(&self) -> Vec<raftsman_env::sync::mpsc::Sender<()>> {
         let handle = self.handle().expect("the threads start");
         let block = |_| {
-            let ((release, released), (begin, begun)) = (std::sync::mpsc::channel(), std::sync::mpsc::channel());
+            let ((release, released), (begin, begun)) =
+                (raftsman_env::sync::mpsc::channel(), raftsman_env::sync::mpsc::channel());
             handle.spawn(async move { (begin.send(()), released.recv()) });
             begun.recv().expect("the task begins");
             release
         };
-        (0..handle.metrics().num_workers()).map(block).collect()
+        (0..thread_count()).map(block).collect()
     }
 
     fn handle(&self) -> io::Result<Handle> {
@@ -79,11 +82,15 @@ impl HandshakeThreads {
         if let Some(runtime) = &*runtime {
             return Ok(runtime.handle().clone());
         }
-        let threads = (std::thread::available_parallelism().map_or(1, usize::from) / 2).clamp(1, MAX_THREADS);
         let niceness = self.niceness;
-        let started = multi_thread("handshake", threads).on_thread_start(move || lower_priority(niceness)).build()?;
+        let started =
+            multi_thread("handshake", thread_count()).on_thread_start(move || lower_priority(niceness)).build()?;
         Ok(runtime.insert(started).handle().clone())
     }
+}
+
+fn thread_count() -> usize {
+    (thread::available_parallelism().unwrap_or(1) / 2).clamp(1, MAX_THREADS)
 }
 
 /// Runs `work` while limiting this thread to about half a CPU: after each poll, the thread sleeps for as long as the
@@ -94,7 +101,7 @@ async fn with_rests<T>(work: impl Future<Output = T>) -> T {
     let mut work = pin!(work);
     std::future::poll_fn(|cx| {
         let rest = RESTS_UNTIL.get().saturating_duration_since(Instant::now());
-        std::thread::sleep(rest); // tidy: all tasks of this thread have to wait
+        thread::sleep(rest); // tidy: all tasks of this thread have to wait
         let began = Instant::now();
         let step = work.as_mut().poll(cx);
         RESTS_UNTIL.set(Instant::now() + began.elapsed().min(MAX_REST));

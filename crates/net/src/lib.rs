@@ -35,7 +35,6 @@ mod provisional;
 mod redaction;
 mod response_budget;
 mod root_cause;
-pub mod runtime;
 mod sasl;
 mod streak;
 mod stream;

@@ -11,8 +11,8 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use raftsman_env::time::{Instant, Sleep, sleep_until};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, Sleep, sleep_until};
 
 use crate::overload::extend;
 use crate::tick::next_tick;
@@ -255,9 +255,9 @@ mod tests {
 
     use hyper::{Request, Response};
     use hyper_util::rt::TokioIo;
+    use raftsman_env::time::{sleep, timeout};
     use raftsman_types::Caller;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
-    use tokio::time::{sleep, timeout};
     use tonic::body::Body;
     use tower::{ServiceExt, service_fn};
 
@@ -282,8 +282,8 @@ mod tests {
     fn slow_link(buffer_bytes: usize) -> (DuplexStream, DuplexStream) {
         let ((one, near), (far, other)) = (duplex(buffer_bytes), duplex(buffer_bytes));
         let (near, far) = (tokio::io::split(near), tokio::io::split(far));
-        tokio::spawn(carry_slowly(near.0, far.1));
-        tokio::spawn(carry_slowly(far.0, near.1));
+        raftsman_env::task::spawn(carry_slowly(near.0, far.1));
+        raftsman_env::task::spawn(carry_slowly(far.0, near.1));
         (one, other)
     }
 
@@ -308,7 +308,7 @@ mod tests {
             assert_eq!(length_of(request.into_body()).await, LARGE_BYTES);
             Ok::<_, Infallible>(Response::new(large_body()))
         });
-        tokio::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service), Duration::from_secs(2)));
+        raftsman_env::task::spawn(serve_grpc(server, Caller::NODE, GrpcService::new(service), Duration::from_secs(2)));
         let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT.into())));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let endpoint = crate::endpoint("127.0.0.1:1").unwrap().max_frame_size(1 << 20);
@@ -329,7 +329,7 @@ mod tests {
         let (client, server) = duplex(1000);
         let service = hyper::service::service_fn(|_| async { Ok::<_, Infallible>(Response::new(Body::empty())) });
         let builder = hyper::server::conn::http2::Builder::new(hyper_util::rt::TokioExecutor::new());
-        tokio::spawn(builder.serve_connection(TokioIo::new(server), service));
+        raftsman_env::task::spawn(builder.serve_connection(TokioIo::new(server), service));
         let mut socket = Some(TokioIo::new(Liveness::new(client, LIMIT.into())));
         let connector = service_fn(move |_| std::future::ready(socket.take().ok_or("it was connected before")));
         let channel = crate::endpoint("127.0.0.1:1").unwrap().connect_with_connector(connector).await.unwrap();

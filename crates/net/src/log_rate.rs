@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::LogLimiter;
 
 use crate::clock::monotonic_time;

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::Counter;
 
 use crate::certificate_failures::CertificateFailures;

@@ -8,9 +8,10 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::process::PerProcess;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_types::MonotonicTime;
-use tokio::time::Instant;
 
 use crate::clock::monotonic_time;
 
@@ -23,8 +24,8 @@ const MAX_SAMPLE: Duration = Duration::from_millis(120);
 const WINDOW: Duration = Duration::from_millis(400);
 const LOG_INTERVAL: Duration = Duration::from_secs(300);
 
-static SLOWDOWN: AtomicU32 = AtomicU32::new(1);
-static LATENESS: Mutex<Option<Lateness>> = Mutex::new(None);
+static SLOWDOWN: PerProcess<AtomicU32> = PerProcess::new(|| AtomicU32::new(1));
+static LATENESS: PerProcess<Mutex<Lateness>> = PerProcess::new(Mutex::default);
 
 /// The factor by which this process extends its timeouts. It is 1 unless the process is short of CPU.
 pub fn slowdown() -> u32 {
@@ -36,12 +37,12 @@ pub fn extend(duration: Duration) -> Duration {
     duration.saturating_mul(slowdown())
 }
 
-/// Sleeps with tokio's timer, and records how late the task wakes up. Await it without interruption: the time for
+/// Sleeps, and records how late the task wakes up. Await it without interruption: the time for
 /// which its task awaits something else would count as lateness.
 pub async fn sleep_until(deadline: Instant) {
     // A deadline that has already passed is not the timer's lateness.
     let expected = deadline.max(Instant::now());
-    tokio::time::sleep_until(deadline).await;
+    raftsman_env::time::sleep_until(deadline).await;
     record_lateness(expected.elapsed());
 }
 
@@ -52,13 +53,12 @@ pub fn sleep(duration: Duration) -> impl Future<Output = ()> {
 
 fn record_lateness(sample: Duration) {
     let now = monotonic_time();
-    let mut guard = LATENESS.lock();
-    let lateness = guard.get_or_insert_default();
+    let mut lateness = LATENESS.lock();
     let slowdown = lateness.record(now, sample);
     SLOWDOWN.store(slowdown, Ordering::Relaxed);
     if slowdown > 1 && now >= lateness.next_log {
         lateness.next_log = now + LOG_INTERVAL;
-        drop(guard);
+        drop(lateness);
         tracing::info!("this process is short of CPU, and its timers fire late: extending its timeouts");
     }
 }

@@ -78,7 +78,7 @@ mod tests {
     #[tokio::test]
     async fn work_is_contained_only_while_it_runs() {
         let reading = contain_future("reading", async {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
             assert_eq!(contain("inner", containing), Ok(Some("inner")));
             if containing() == Some("reading") {
                 resume_unwind(Box::new(()));

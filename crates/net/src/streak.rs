@@ -1,6 +1,8 @@
 //! Tells a lasting problem from single events.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use raftsman_env::time::Instant;
 
 /// Events that recur without a long gap, such as the rejections of a client that keeps retrying.
 #[derive(Debug, Clone, Copy)]

@@ -3,14 +3,14 @@
 //! The ticks of a period are its multiples, counted from an instant at which the process starts. Nodes are therefore not
 //! aligned with each other.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use raftsman_env::process::PerProcess;
+use raftsman_env::time::Instant;
 
 use crate::overload::sleep_until;
 
-static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+static ORIGIN: PerProcess<Instant> = PerProcess::new(Instant::now);
 
 /// Returns the first tick of `period` that is later than `after`. It is at most one period later.
 pub fn next_tick(after: Instant, period: Duration) -> Instant {

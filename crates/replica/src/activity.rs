@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
-use parking_lot::{Mutex, MutexGuard};
+use raftsman_env::sync::{Mutex, MutexGuard};
 
 /// The replicas that were used since the last checkpoint. The next checkpoint visits only these.
 pub(crate) type Activity<R> = Arc<Mutex<Vec<Weak<R>>>>;

@@ -1,5 +1,4 @@
-use std::time::{Instant, SystemTime};
-
+use raftsman_env::time::{Instant, system_time};
 use raftsman_types::{MonotonicTime, WallTime};
 
 /// The clocks that replicas use: the system's, or a simulation's.
@@ -34,6 +33,6 @@ impl Clock for SystemClock {
     }
 
     fn wall(&self) -> WallTime {
-        SystemTime::now().into()
+        system_time().into()
     }
 }

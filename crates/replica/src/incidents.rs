@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
 use raftsman_types::Counter;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
-use tokio::time::Instant;
 
 /// The number of consecutive failed requests after which object storage is considered down.
 const MAX_FAILURES: u32 = 5;
@@ -84,7 +84,7 @@ impl MeteredBucket {
             if left <= 0.0 {
                 return;
             }
-            tokio::time::sleep(Duration::from_secs_f64(left / rate).min(QUOTA_CHECK)).await;
+            sleep(Duration::from_secs_f64(left / rate).min(QUOTA_CHECK)).await;
         }
     }
 

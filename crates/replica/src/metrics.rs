@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, RemoteLog};
 use raftsman_types::{Counter, Offset};
 

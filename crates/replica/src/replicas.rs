@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
 
 use crate::CleanerConfig;

@@ -1,6 +1,6 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, ThrottledSide};
 use raftsman_replication::CatchUpQuota;
 use raftsman_types::{BrokerId, MonotonicTime};

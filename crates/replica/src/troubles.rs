@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, TopicPartition};
 
 /// An operation that is retried often counts as failing for this long after its last failure.

@@ -8,6 +8,8 @@ use std::cell::RefCell;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use raftsman_env::process::with_thread_local;
+
 /// The maximum number of deferred wake-ups. Further wake-ups run immediately, because by then the woken threads have
 /// enough work to do.
 const MAX_HELD: usize = 1024;
@@ -23,6 +25,10 @@ thread_local! {
     static HELD: RefCell<Option<Vec<Wake>>> = const { RefCell::new(None) };
 }
 
+fn with_held<T>(access: impl FnOnce(&mut Option<Vec<Wake>>) -> T) -> T {
+    with_thread_local(&HELD, |held| access(&mut held.borrow_mut()))
+}
+
 /// While this guard lives, wake-ups that this thread sends to other threads are queued. They are delivered when the
 /// guard is dropped. Drop it before blocking, because the threads that it would wake may be the ones being waited for.
 #[must_use]
@@ -33,7 +39,7 @@ pub struct HeldWakes {
 
 impl HeldWakes {
     pub fn begin() -> HeldWakes {
-        let is_outermost = HELD.with_borrow_mut(|held| held.is_none() && held.replace(Vec::new()).is_none());
+        let is_outermost = with_held(|held| held.is_none() && held.replace(Vec::new()).is_none());
         HeldWakes { is_outermost, stays_on_thread: PhantomData }
     }
 }
@@ -41,7 +47,7 @@ impl HeldWakes {
 impl Drop for HeldWakes {
     fn drop(&mut self) {
         if self.is_outermost {
-            HELD.take().into_iter().flatten().for_each(|(_, wake)| wake());
+            with_held(Option::take).into_iter().flatten().for_each(|(_, wake)| wake());
         }
     }
 }
@@ -49,7 +55,7 @@ impl Drop for HeldWakes {
 /// Like [`run_soon`], but does nothing if a call of `wake` on the same `target` is already deferred.
 pub(crate) fn wake_soon<T: 'static>(target: &Arc<T>, wake: fn(&T)) {
     let key = Some((Arc::as_ptr(target).addr(), wake as usize));
-    let is_held = HELD.with_borrow(|held| held.iter().flatten().rev().take(MAX_SEARCHED).any(|other| other.0 == key));
+    let is_held = with_held(|held| held.iter().flatten().rev().take(MAX_SEARCHED).any(|other| other.0 == key));
     if !is_held {
         let target = Arc::clone(target);
         hold(key, move || wake(&target));
@@ -62,7 +68,7 @@ pub(crate) fn run_soon(wake: impl FnOnce() + 'static) {
 }
 
 fn hold(key: WakeKey, wake: impl FnOnce() + 'static) {
-    let now = HELD.with_borrow_mut(|held| match held {
+    let now = with_held(|held| match held {
         Some(held) if held.len() < MAX_HELD => {
             held.push((key, Box::new(wake)));
             None
@@ -83,8 +89,9 @@ mod tests {
 
     #[test]
     fn a_held_wake_up_is_not_repeated_for_the_same_target() {
-        let targets = [0, 0].map(|count| Arc::new(parking_lot::Mutex::new(count)));
-        let wakes: [fn(&parking_lot::Mutex<u32>); 2] = [|count| *count.lock() += 1, |count| *count.lock() += 100];
+        let targets = [0, 0].map(|count| Arc::new(raftsman_env::sync::Mutex::new(count)));
+        let wakes: [fn(&raftsman_env::sync::Mutex<u32>); 2] =
+            [|count| *count.lock() += 1, |count| *count.lock() += 100];
         let held = HeldWakes::begin();
         for target in targets.iter().cycle().take(20) {
             wakes.into_iter().for_each(|wake| wake_soon(target, wake));

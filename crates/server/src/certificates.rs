@@ -4,13 +4,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::config::{Stores, altered_stores};
 use raftsman_conditions::table::{CERTIFICATE_NOT_LOADED, RESTART_LOCKOUT};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::{CONSOLE, ConfigError, HEALTH, ServerConfig, tls_settings};
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, system_time, timeout};
 use raftsman_net::{ClientAuth, ClientTls, ServerTls, TlsSettings};
 use raftsman_settings::listener;
 use raftsman_types::BrokerId;
@@ -107,7 +109,7 @@ impl Certificates {
             };
             CertificateUse { name: used.name(), peers: used.peers, path }
         });
-        certificates::conditions(node, &Vec::from_iter(uses), SystemTime::now())
+        certificates::conditions(node, &Vec::from_iter(uses), system_time())
     }
 
     /// Reports each listener's failed reload once, although a node may both serve the listener and connect to it.
@@ -147,7 +149,7 @@ impl Certificates {
                 warned = Some(Instant::now());
             }
             let (node, reported) = (config.node_id, conditions.clone());
-            let checking = tokio::task::spawn_blocking(move || {
+            let checking = spawn_blocking(move || {
                 self.uses.iter().for_each(|used| used.check(is_due));
                 self.report_reloads(node, &reported);
                 self
@@ -155,7 +157,7 @@ impl Certificates {
             let Ok(checked) = checking.await else { break };
             self = checked;
             let altering = next_altered(&metadata, BrokerId(config.node_id), applied.as_ref());
-            if let Ok(altered) = tokio::time::timeout(CHECK_INTERVAL, altering).await {
+            if let Ok(altered) = timeout(CHECK_INTERVAL, altering).await {
                 self.alter(&config, &altered);
                 if applied.is_none() {
                     self.uses.iter().try_for_each(|used| used.activate(&config, &altered))?;
@@ -230,7 +232,7 @@ impl LockoutCheck {
         }
         self.checked_at = Some(Instant::now());
         let (node, config, altered) = (config.node_id, config.clone(), altered.clone());
-        let Ok(warning) = tokio::task::spawn_blocking(move || restart_lockout(&config, &altered)).await else { return };
+        let Ok(warning) = spawn_blocking(move || restart_lockout(&config, &altered)).await else { return };
         let was_logged = std::mem::replace(&mut self.is_logged, warning.is_some());
         let Some(warning) = warning else { return conditions.clear(&RESTART_LOCKOUT, "") };
         if !was_logged {
@@ -323,7 +325,7 @@ impl TlsUsage {
             Side::Server(tls, hosts) => {
                 if tls.reload_if_changed(&self.settings) || is_warning_due {
                     let hosts: Vec<&str> = hosts.iter().map(String::as_str).collect();
-                    tls.warnings(&hosts, SystemTime::now()).iter().for_each(|warning| tracing::warn!("{warning}"));
+                    tls.warnings(&hosts, system_time()).iter().for_each(|warning| tracing::warn!("{warning}"));
                 }
             }
         }

@@ -157,8 +157,7 @@ impl Directories {
         let files = Arc::new(OpenFiles::new(open_log_files(Machine::detect())));
         Directories::collect(log_dirs, metadata_log_dir, node_id, &mut |directories, path| {
             // Each directory needs its own `RealFs`, because it may be on another file system.
-            let mut fs: Arc<dyn FileSystem> =
-                Arc::new(RealFs::new().with_zero_copy(Arc::clone(&directories.zero_copy)));
+            let mut fs = RealFs::new().with_zero_copy(Arc::clone(&directories.zero_copy)).unless_simulated();
             if log_dirs.len() > 1 {
                 fs = Arc::new(IsolatedFs::new(fs));
             }
@@ -348,7 +347,7 @@ impl Directories {
         for (path, properties) in self.formatted.iter_mut().filter(|(_, properties)| !properties.has_joined) {
             properties.cluster_id = Some(cluster_id.to_owned());
             properties.has_joined = true;
-            let written = properties.write(&RealFs::new(), path);
+            let written = properties.write(&*RealFs::new().unless_simulated(), path);
             written.map_err(|error| DirectoriesError::Unusable { path: path.clone(), error })?;
             write_copy(properties, path);
         }
@@ -358,7 +357,7 @@ impl Directories {
 
 /// Writes the backup copy of `meta.properties`. A failure, for example on a full disk, does not prevent startup.
 fn write_copy(properties: &MetaProperties, path: &Path) {
-    if let Err(error) = properties.write_copy(&RealFs::new(), path) {
+    if let Err(error) = properties.write_copy(&*RealFs::new().unless_simulated(), path) {
         tracing::warn!("meta.properties has no backup copy: {error}");
     }
 }

@@ -1,15 +1,17 @@
 //! Reports hung disks, and the state of the metadata disk.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_broker::{BrokerHandle, MIN_HUNG_TIME};
 use raftsman_conditions::table::{DISK_HUNG, METADATA_DISK_FULL, SNAPSHOTS_FAILING};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::ServerConfig;
 use raftsman_controller::{ControllerHandle, ControllerMetrics};
-use raftsman_log::fs::{FileSystem, RealFs};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep};
+use raftsman_log::fs::RealFs;
 use raftsman_types::{size, span};
 
 const TICK: Duration = Duration::from_secs(2);
@@ -36,7 +38,7 @@ impl Awake {
 }
 
 fn awake_for(awake: &Mutex<Awake>) -> Duration {
-    awake.lock().unwrap_or_else(PoisonError::into_inner).duration(Instant::now())
+    awake.lock().duration(Instant::now())
 }
 
 /// Reports the disks' conditions until the future is dropped. Never returns.
@@ -60,8 +62,8 @@ pub(crate) async fn watch(
         conditions.watch_blocking("its metadata disk", &awake, move |_| Vec::from_iter(for_space.check_space()));
     }
     loop {
-        tokio::time::sleep(TICK).await;
-        awake.lock().unwrap_or_else(PoisonError::into_inner).tick(Instant::now());
+        sleep(TICK).await;
+        awake.lock().tick(Instant::now());
     }
 }
 
@@ -86,7 +88,7 @@ impl MetadataDisk {
 
     fn check_space(&self) -> Option<Condition> {
         let name = disk_name(&self.path, self.node);
-        match RealFs::new().space(&self.path) {
+        match RealFs::new().unless_simulated().space(&self.path) {
             Ok(space) => is_nearly_full(space.total, space.free).then(|| {
                 let message = format!("{name} has only {} left, and the node stops when it is full", size(space.free));
                 Condition::new(&METADATA_DISK_FULL, message)

@@ -7,6 +7,8 @@
 use std::sync::Once;
 use std::time::Duration;
 
+use raftsman_env::thread;
+
 use crate::memory::memory_limit;
 use crate::platform::allocator::{keep_no_large_buffers, release_free_pages, resident_heap_bytes};
 
@@ -16,9 +18,13 @@ const INTERVAL_UNDER_PRESSURE: Duration = Duration::from_millis(100);
 /// Starts the process's single trimming thread, if the allocator needs one.
 pub(crate) fn start_trimming() {
     static STARTED: Once = Once::new();
+    // Simulated nodes share a heap, whose size must not influence them.
+    if raftsman_env::simulation::current().is_some() {
+        return;
+    }
     STARTED.call_once(|| {
         let Some(limit) = memory_limit().filter(|_| resident_heap_bytes().is_some()) else { return };
-        if let Err(error) = std::thread::Builder::new().name("heap-trimmer".to_owned()).spawn(move || run(limit)) {
+        if let Err(error) = thread::Builder::new().name("heap-trimmer".to_owned()).spawn(move || run(limit)) {
             tracing::warn!("freed memory is not returned to the kernel, because a thread cannot start: {error}");
         }
     });
@@ -40,7 +46,7 @@ fn run(limit: usize) {
             under_pressure.call_once(keep_no_large_buffers);
         }
         let pause = if is_under_pressure { INTERVAL_UNDER_PRESSURE } else { INTERVAL };
-        std::thread::sleep(pause); // tidy: the thread has no other work
+        thread::sleep(pause); // tidy: the thread has no other work
     }
 }
 

@@ -11,6 +11,7 @@ use std::time::Duration;
 use raftsman_broker::config::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 use raftsman_config::{ConfigError, ServerConfig, Settings};
 use raftsman_controller::ListenerLimits;
+use raftsman_env::thread;
 use raftsman_net::LimitsOfListener;
 use raftsman_settings::node;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -42,7 +43,7 @@ impl Machine {
     pub(crate) fn detect() -> Machine {
         let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         Machine {
-            cores: std::thread::available_parallelism().map_or(1, usize::from),
+            cores: thread::available_parallelism().unwrap_or(1),
             open_files: usize::try_from(open_files).unwrap_or(usize::MAX),
             memory_bytes: memory_limit(),
         }

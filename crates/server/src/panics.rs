@@ -23,7 +23,7 @@ pub fn end_process_at_panics() {
 
 /// Begins with Rust's standard panic wording, which operators and tests search logs for.
 fn describe(panic: &PanicHookInfo<'_>, contained: Option<&str>) -> String {
-    let thread = std::thread::current();
+    let thread = std::thread::current(); // tidy: a simulation has its own panic hook
     let backtrace = Backtrace::capture();
     format!(
         "thread '{}' panicked at {}: {}; this is a bug in Raftsman, and {}{}",
@@ -69,12 +69,12 @@ mod tests {
         let limits =
             HttpLimits { connections: 1, request_bytes: 1 << 14, request_timeout: long, connection_timeout: long };
         let acceptor = Acceptor::new("TEST".into(), listener).unwrap();
-        tokio::spawn(serve_http(acceptor, Router::new().route("/", get(broken)), limits));
+        raftsman_env::task::spawn(serve_http(acceptor, Router::new().route("/", get(broken)), limits));
         stream.write_all(b"GET / HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n").await.unwrap();
         let mut response = String::new();
         stream.read_to_string(&mut response).await.unwrap();
         eprintln!("counted {}: {}", contained(), response.lines().next().unwrap());
-        let _failed = tokio::spawn(async { panic!("in a task") }).await;
+        let _failed = raftsman_env::task::spawn(async { panic!("in a task") }).await;
         eprintln!("survived");
     }
 

@@ -10,8 +10,9 @@ use raftsman_config::ServerConfig;
 use raftsman_controller::{
     Controller, ControllerConfig, LastState, METADATA_DIRECTORIES, RunningController, StartError,
 };
+use raftsman_env::random::random;
+use raftsman_env::runtime::current_thread;
 use raftsman_metadata::MetadataImage;
-use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_types::BrokerId;
 use rustix::io::Errno;
 
@@ -80,7 +81,7 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
     if !config.roles.controller || !directory.join(METADATA_DIRECTORIES[0]).try_exists().map_err(in_directory)? {
         return Err(no_metadata());
     }
-    let directories = match Directories::prepare(&[], Some(&config.metadata_log_dir), node_id, rand::random) {
+    let directories = match Directories::prepare(&[], Some(&config.metadata_log_dir), node_id, random) {
         Err(DirectoriesError::Locked { path }) => {
             return Err(format!("node {node_id} is running ({} is locked): stop it first", path.display()));
         }
@@ -97,12 +98,12 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
                 if !is_copy {
                     return Ok(None);
                 }
-                block_on(&runtime, Controller::salvage(it)).map_err(in_directory)?;
+                runtime.block_on(Controller::salvage(it)).map_err(in_directory)?;
                 Controller::open(it)
             }
             opened => opened,
         };
-        block_on(&runtime, opened.map_err(text)?.last_state()).map_err(in_directory)
+        runtime.block_on(opened.map_err(text)?.last_state()).map_err(in_directory)
     };
     // A corrupt directory is changed only after all checks have passed.
     let last = match if dry_run { None } else { read(&controller, false)? } {
@@ -111,7 +112,7 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
     };
     let last = last.ok_or_else(no_metadata)?;
     let cluster_id = last.image.cluster_id.clone().ok_or_else(no_metadata)?;
-    let running = block_on(&runtime, last.running_controllers(&controller));
+    let running = runtime.block_on(last.running_controllers(&controller));
     let (same_cluster, other_cluster): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|it| *it.cluster_id == *cluster_id);
     if let Some(RunningController { node_id, address, .. }) = same_cluster.first() {
@@ -128,9 +129,10 @@ pub fn reform_quorum(config: &ServerConfig, dry_run: bool) -> Result<ReformPlan,
             raftsman_broker::suspend_deletion(&config.log_dirs, &cluster_id, reason)?;
         }
         if corruption.is_some() {
-            block_on(&runtime, Controller::salvage(&controller)).map_err(in_directory)?;
+            runtime.block_on(Controller::salvage(&controller)).map_err(in_directory)?;
         }
-        block_on(&runtime, Controller::open(&controller).map_err(text)?.reform_quorum(&controller))
+        runtime
+            .block_on(Controller::open(&controller).map_err(text)?.reform_quorum(&controller))
             .map_err(in_directory)?;
     }
     let removed = last.voters.iter().map(|voter| voter.node_id).filter(|id| id.0 != node_id).collect();

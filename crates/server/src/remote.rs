@@ -7,6 +7,7 @@ use raftsman_broker::config::{MemoryBudgets, RemoteConfig};
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_config::{ConfigError, ServerConfig};
+use raftsman_env::random::random;
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node, topic};
 
@@ -62,7 +63,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
         copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
         fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
         bucket: Arc::new(bucket),
-        writer_id: rand::random(),
+        writer_id: random(),
     }))
 }
 

@@ -7,11 +7,12 @@ use raftsman_broker::BrokerHandle;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::SETTING_NOT_APPLIED;
 use raftsman_config::Settings;
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::{ConfigResource, MetadataImage, Settings as Altered};
 use raftsman_settings::MissingProtection;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout_at};
 
 use crate::network::{Machine, network};
 use crate::wiring::cleaner;
@@ -65,7 +66,7 @@ async fn apply(broker: &BrokerHandle, settings: Settings) -> Outcomes {
     let cleaner = cleaner(&settings).map_err(|error| error.to_string());
     // Resolving host names may be slow, so use a thread that shutdown does not wait for.
     let (done, looked_up) = oneshot::channel();
-    std::thread::spawn(move || {
+    thread::spawn(move || {
         // The receiver may have been dropped.
         let _ = done.send(network(&settings, Machine::detect()).map_err(|error| error.to_string()));
     });

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use raftsman_config::join_host_port;
+use raftsman_env::time::timeout;
 use raftsman_net::{Security, connect};
 
 /// Longer than connecting takes in any network that is suitable for a node.
@@ -38,7 +39,7 @@ async fn check(address: &AdvertisedAddress) -> Option<String> {
 }
 
 pub(crate) async fn why_unreachable(host: &str, port: u16) -> Option<String> {
-    match tokio::time::timeout(CONNECT_TIMEOUT, connect(host, port, &Security::Plaintext)).await {
+    match timeout(CONNECT_TIMEOUT, connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(_)) => None,
         Ok(Err(error)) => Some(error.to_string()),
         Err(_) => Some(format!("no response within {} s", CONNECT_TIMEOUT.as_secs())),

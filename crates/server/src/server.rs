@@ -1,12 +1,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 
 use raftsman_broker::config::MemoryBudgets;
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
 use raftsman_conditions::NodeConditions;
 use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
+use raftsman_env::random::random;
+use raftsman_env::thread::JoinHandle;
 use raftsman_http::Status;
 use raftsman_net::OptionalCalls;
 use tokio::sync::{oneshot, watch};
@@ -119,7 +120,7 @@ impl Server {
 
 fn prepare_directories(config: &ServerConfig) -> Result<Directories, DirectoriesError> {
     let (log_dirs, metadata_log_dir) = used_directories(config)?;
-    let directories = Directories::prepare(log_dirs, metadata_log_dir, config.node_id, rand::random)?;
+    let directories = Directories::prepare(log_dirs, metadata_log_dir, config.node_id, random)?;
     if config.settings.flag(raftsman_settings::node::FETCH_ZERO_COPY_ENABLE)
         && OptionalCalls::allowed().query_page_cache
     {

@@ -1,15 +1,15 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
-use std::thread::JoinHandle;
-use std::time::SystemTime;
 
 use raftsman_broker::BrokerHandle;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_conditions::NodeConditions;
 use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
+use raftsman_env::runtime::current_thread;
+use raftsman_env::thread::{self, JoinHandle};
+use raftsman_env::time::{system_time, timeout};
 use raftsman_http::{HttpThread, Measured, NodeHandles, Status};
-use raftsman_net::runtime::{block_on, current_thread};
 use tokio::sync::{oneshot, watch};
 
 use crate::certificates::Certificates;
@@ -43,8 +43,8 @@ impl Supervisor {
     /// says whether to move leaderships to other brokers first.
     pub fn start(mut self, stopped: oneshot::Receiver<bool>) -> std::io::Result<JoinHandle<()>> {
         let runtime = current_thread().max_blocking_threads(4).build()?;
-        std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
-            block_on(&runtime, async move {
+        thread::Builder::new().name("supervisor".to_owned()).spawn(move || {
+            runtime.block_on(async move {
                 if let Some((host, port)) = &self.config.health_listener {
                     let node = NodeHandles {
                         status: self.status.subscribe(),
@@ -70,7 +70,7 @@ impl Supervisor {
         Measured {
             node_id: self.config.node_id,
             conditions: self.conditions.clone(),
-            started: SystemTime::now(),
+            started: system_time(),
             last_backup_ms: self.last_backup_ms.clone(),
             broker: self.broker.as_ref().map(|broker| broker.state().clone()),
             networks: self.broker.as_ref().and_then(BrokerHandle::network).into_iter().chain(of_controller).collect(),
@@ -141,14 +141,14 @@ async fn stop_controller(controller: ControllerHandle) {
     const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
     let (stopped, has_stopped) = oneshot::channel();
     // Use a plain thread, because dropping the runtime would wait for a blocking task.
-    let thread = std::thread::Builder::new().name("controller-stop".to_owned()).spawn(move || {
+    let thread = thread::Builder::new().name("controller-stop".to_owned()).spawn(move || {
         controller.shutdown();
         stopped.send(())
     });
     if let Err(error) = thread {
         return tracing::error!("cannot start a thread to stop the controller: {error}");
     }
-    match tokio::time::timeout(TIMEOUT, has_stopped).await {
+    match timeout(TIMEOUT, has_stopped).await {
         Ok(Ok(())) => {}
         Ok(Err(_)) => tracing::error!("the controller panicked while it was stopping"),
         Err(_) => tracing::warn!("the controller has not stopped within {TIMEOUT:?}: check the metadata disk"),

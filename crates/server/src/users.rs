@@ -28,7 +28,7 @@ pub fn store_initial_users(metadata_log_dir: &Path, users: &[InitialUser]) -> io
 /// The users from `INITIAL_USERS_FILE` and from `initial.scram.users`, which takes precedence.
 pub(crate) fn initial_users(config: &ServerConfig) -> Result<ScramUsers, ConfigError> {
     let (settings, path) = (&config.settings, config.metadata_log_dir.join(INITIAL_USERS_FILE));
-    let parse = |text: &str| InitialUser::parse_all(text, &mut rand::rng());
+    let parse = |text: &str| InitialUser::parse_all(text, &mut raftsman_env::random::rng());
     let unreadable = |why: String| {
         let remedy = "run `kafka-storage format --add-scram` again as this node's user, or delete the file";
         ConfigError::Contradiction(format!("the initial users in {} cannot be read: {why}; {remedy}", path.display()))

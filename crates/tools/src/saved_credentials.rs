@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once};
 use std::time::{Duration, SystemTime};
 
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_net::{OidcError, OidcProvider, SaslCredentials};
 use raftsman_sasl::AccessToken;
 use raftsman_settings::node;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use std::{io, mem, ptr};
 
 use futures::stream::{self, BoxStream, SelectAll, StreamExt};
-use raftsman_net::runtime::{block_on, current_thread};
+use raftsman_env::runtime::current_thread;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
@@ -110,7 +110,7 @@ fn start_thread() -> io::Result<()> {
         signals.push(stream::poll_fn(move |context| signal.poll_recv(context)).map(move |()| end).boxed());
     }
     std::thread::Builder::new().name("signals".to_owned()).spawn(move || {
-        if let Some(signal) = block_on(&runtime, fatal_signal(signals.boxed())) {
+        if let Some(signal) = runtime.block_on(fatal_signal(signals.boxed())) {
             std::process::exit(signal.exit_code.into());
         }
     })?;

@@ -1,9 +1,10 @@
-//! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, that only
+//! `cargo xtask tidy`: checks the dependencies between crates, that pure code is pure, that nodes use `env`, that only
 //! `net` has sockets, that only `platform` modules depend on the operating system,
 //! the sizes of files and functions, that shipped code has no stubs, that every
 //! test is run, that standard terms are used, and that the patches in `tests/bugs` still apply.
 
 mod dependencies;
+mod environment;
 mod names;
 mod platforms;
 mod purity;
@@ -31,6 +32,7 @@ pub fn run(root: &Path) -> ExitCode {
     let mut findings =
         dependencies::check(root).unwrap_or_else(|error| vec![format!("cannot check the crate table: {error}")]);
     findings.extend(purity::check(&files));
+    findings.extend(environment::check(&files));
     findings.extend(sockets::check(&files));
     findings.extend(platforms::check(&files));
     findings.extend(sizes::check(&files));

@@ -24,6 +24,7 @@ const PURE: &[&str] = &[
 
 /// Names that stand for time, randomness, threads and I/O.
 const IMPURE: &[&str] = &[
+    "raftsman_env::",
     "tokio::",
     "tonic::",
     "openraft::",

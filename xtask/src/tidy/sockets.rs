@@ -6,7 +6,8 @@ const SOCKETS: &[&str] =
 /// Finds sockets in shipped code outside of `net`. They would bypass its limits and its security.
 pub fn check(files: &[SourceFile]) -> Vec<String> {
     let mut findings = Vec::new();
-    for file in files.iter().filter(|f| f.path.starts_with("crates/") && !f.path.starts_with("crates/net/")) {
+    let is_allowed = |path: &str| path.starts_with("crates/net/") || path.starts_with("crates/env/");
+    for file in files.iter().filter(|f| f.path.starts_with("crates/") && !is_allowed(&f.path)) {
         for (number, line) in file.shipped_lines() {
             let code = line.split("//").next().unwrap_or_default();
             for name in SOCKETS.iter().filter(|name| code.contains(**name)) {

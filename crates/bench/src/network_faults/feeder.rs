@@ -3,11 +3,11 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
 use raftsman_client::Connection;
+use raftsman_env::runtime::Runtime;
 use raftsman_protocol::messages::produce::ProduceRequest;
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_testkit::{Identity, ProcessCluster};
 use raftsman_types::WallTime;
-use tokio::runtime::Runtime;
 use tokio::time::{sleep, timeout};
 
 use super::cluster::INPUT;
@@ -31,7 +31,7 @@ pub struct Feeder {
 
 impl Feeder {
     pub fn start(cluster: &ProcessCluster, partitions: i32) -> Result<Feeder> {
-        let runtime = raftsman_net::runtime::multi_thread("feeder", 1).build()?;
+        let runtime = raftsman_env::runtime::multi_thread("feeder", 1).build()?;
         let (sender, acks) = mpsc::channel();
         for partition in 0..partitions {
             for node in &cluster.nodes {

@@ -1,7 +1,8 @@
 use std::collections::{BTreeMap, HashMap};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_replica::Isolation;
 use raftsman_types::{Offset, TopicIdPartition};
 

@@ -19,12 +19,12 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join_all;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep, sleep_until};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::ApiKey;
 use raftsman_types::BrokerId;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::metadata::LISTED_AFTER_LOSS;
 use super::produce_queue::ProduceHistory;

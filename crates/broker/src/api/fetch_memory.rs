@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_net::Reservation;
-use tokio::time::Instant;
 
 /// How long a fetch may wait for response memory beyond its own deadline. Without the extra time, a client's fetches
 /// would keep timing out and losing their place in the queue for memory. The wait is long enough for the broker to free
@@ -14,5 +14,5 @@ const GRACE: Duration = Duration::from_secs(8);
 /// on timeout, and the client then gets an empty response.
 pub(crate) async fn await_memory(memory: &mut Reservation, deadline: Instant) -> bool {
     let until = deadline + GRACE;
-    Instant::now() < until && tokio::time::timeout_at(until, memory.wait()).await.is_ok()
+    Instant::now() < until && timeout_at(until, memory.wait()).await.is_ok()
 }

@@ -1,10 +1,11 @@
 //! Creates the internal topics of the group, transaction and share coordinators on first use.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::INTERNAL_TOPIC_MISSING;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{MetadataImage, features};
 use raftsman_net::Streak;
 use raftsman_settings::{Setting, node};
@@ -121,7 +122,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
             return ctx.state.config.conditions.raise_for(Streak::MAX_GAP, name, condition);
         }
         // The backoff ends early if the topic appears, because another broker may create it.
-        let _ = tokio::time::timeout(RETRY, images.wait_for(exists)).await;
+        let _ = timeout(RETRY, images.wait_for(exists)).await;
     }
     ctx.state.config.conditions.clear(&INTERNAL_TOPIC_MISSING, name);
 }

@@ -1,10 +1,11 @@
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::unconstrained;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_replica::RejectedBatches;
 use raftsman_types::ProducerId;
-use tokio::time::Instant;
 
 use crate::schemas::validation::KnownSchemas;
 
@@ -56,7 +57,7 @@ impl ProduceQueue {
         let place = QueueSlot(&self.length);
         // Without `unconstrained`, tokio's cooperative scheduling could make this request yield before it joins the
         // lock's queue, and a later request could overtake it.
-        AppendTurn { _turn: tokio::task::unconstrained(self.turn.lock()).await, _place: place }
+        AppendTurn { _turn: unconstrained(self.turn.lock()).await, _place: place }
     }
 }
 

@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::sleep;
 use raftsman_net::ResponseFuture;
 use raftsman_net::overload::extend;
 use raftsman_replica::{Certainty, ReplicaManager};
 use raftsman_types::BrokerId;
 use rand::seq::SliceRandom;
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::{BrokerState, CloseReason, Context};
 
@@ -132,12 +132,12 @@ async fn find_alternative<F: Future<Output = bool>>(
     let (image, own_id) = (state.metadata.load(), state.config.node_id);
     let mut peers = Vec::from_iter(image.brokers.keys().copied());
     peers.retain(|id| *id != own_id && image.is_active(*id) && state.replicas.is_related_to(*id));
-    peers.shuffle(&mut rand::rng());
+    peers.shuffle(&mut raftsman_env::random::rng());
     // Brokers in the same rack are often cut off together, so the first probe prefers another rack.
     let rack = |id| image.broker(id).map(|broker| &broker.rack);
     peers.sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
     if let Some(others) = peers.get_mut(1..) {
-        others.shuffle(&mut rand::rng());
+        others.shuffle(&mut raftsman_env::random::rng());
     }
     for id in peers.into_iter().take(PROBES_PER_ROUND) {
         if may_have_controller(id, extend(GRACE / 2).min(2 * GRACE)).await {

@@ -2,9 +2,10 @@
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{Operation, Right};
 use raftsman_net::panics::{contain, contain_future};
 use raftsman_net::{Dispatched, Reply, ResponseFuture};

@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_net::{NetworkMetrics, NetworkThreads};
 use raftsman_types::{BrokerEpoch, BrokerId};
 use tokio::sync::watch;
-use tokio::time::Instant;
 
 use super::parts::Parts;
 use crate::api::BrokerState;
@@ -119,7 +121,7 @@ impl BrokerHandle {
         let is_any_online = || self.state.replicas.directory_states().iter().any(|directory| !directory.is_offline);
         // `changed` cannot fail, because `self.state` owns the channel's sender.
         while is_any_online() && changes.changed().await.is_ok() {}
-        tokio::time::sleep(FAILURE_REPORT_TIME).await;
+        sleep(FAILURE_REPORT_TIME).await;
         "shutting down, because all log directories have failed: the log lines above say why. Correct the \
          cause, and start the node again"
             .to_owned()
@@ -154,13 +156,13 @@ impl BrokerHandle {
         if controlled && self.state.config.controlled_shutdown {
             self.run_controlled_shutdown().await;
             if let Some(elapsed) = self.state.metadata.since_last_return() {
-                tokio::time::sleep(RECONNECT_TIME.saturating_sub(elapsed)).await;
+                sleep(RECONNECT_TIME.saturating_sub(elapsed)).await;
             }
         }
         let Some(parts) = self.parts.take() else { return false };
-        let mut stopping = tokio::task::spawn_blocking(move || parts.stop());
+        let mut stopping = spawn_blocking(move || parts.stop());
         let stopped = loop {
-            if let Ok(stopped) = tokio::time::timeout(DISK_CHECK_INTERVAL, &mut stopping).await {
+            if let Ok(stopped) = timeout(DISK_CHECK_INTERVAL, &mut stopping).await {
                 break stopped;
             }
             // Check the disks here, because the heartbeats that normally trigger the check have stopped. Otherwise a
@@ -190,8 +192,8 @@ impl BrokerHandle {
         // an older copy. The controller records the generations at shutdown. The timeout keeps a stalled disk from
         // delaying the shutdown.
         let replicas = replicas.clone();
-        let advanced = tokio::task::spawn_blocking(move || replicas.advance_generations());
-        if !matches!(tokio::time::timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {
+        let advanced = spawn_blocking(move || replicas.advance_generations());
+        if !matches!(timeout(GENERATION_TIMEOUT, advanced).await, Ok(Ok(()))) {
             tracing::warn!("the generations of the log directories were not stored in time: shutting down anyway");
         }
         self.wants_shutdown.send_replace(true);
@@ -199,7 +201,7 @@ impl BrokerHandle {
         let done = statuses.wait_for(|status| status.may_shut_down || status.failure.is_some());
         tokio::select! {
             _ = done => {}
-            () = tokio::time::sleep(CONTROLLED_SHUTDOWN_TIMEOUT) => {
+            () = sleep(CONTROLLED_SHUTDOWN_TIMEOUT) => {
                 tracing::warn!("controlled shutdown timed out before all leaderships were moved: shutting down anyway");
             }
             () = self.out_of_contact() => {
@@ -212,7 +214,7 @@ impl BrokerHandle {
         let replicas = &self.state.replicas;
         loop {
             replicas.wait_for_contact(false).await;
-            if tokio::time::timeout(WITHOUT_CONTROLLER, replicas.wait_for_contact(true)).await.is_err() {
+            if timeout(WITHOUT_CONTROLLER, replicas.wait_for_contact(true)).await.is_err() {
                 return;
             }
         }
@@ -223,7 +225,7 @@ impl Drop for BrokerHandle {
     fn drop(&mut self) {
         let Some(parts) = self.parts.take() else { return };
         // The broker stops on a new thread, because its runtimes must not be dropped in an async context.
-        if std::thread::spawn(move || parts.stop()).join().is_err() {
+        if thread::spawn(move || parts.stop()).join().is_err() {
             tracing::error!("the broker did not shut down cleanly");
         }
     }

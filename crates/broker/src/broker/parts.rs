@@ -1,9 +1,9 @@
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 
+use raftsman_env::runtime::Runtime;
+use raftsman_env::thread::JoinHandle;
 use raftsman_net::NetworkThreads;
-use tokio::runtime::Runtime;
 
 use crate::api::BrokerState;
 
@@ -15,7 +15,7 @@ pub(super) struct Parts {
     pub(super) state: Arc<BrokerState>,
     pub(super) threads: Arc<NetworkThreads>,
     /// The task that accepts connections and owns the listening sockets.
-    pub(super) opening: tokio::task::JoinHandle<()>,
+    pub(super) opening: raftsman_env::task::JoinHandle<()>,
     pub(super) lifecycle: Runtime,
     pub(super) background: Runtime,
     pub(super) publisher: JoinHandle<()>,

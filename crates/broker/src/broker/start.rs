@@ -2,15 +2,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::random::random;
+use raftsman_env::runtime::{Handle, Runtime, boxed, current_thread, multi_thread};
+use raftsman_env::task::JoinSet;
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_log::dir::LogDirectory;
 use raftsman_metadata::{
     BudgetForecast, CoordinatorMemory, Generations, Listener, LogReport, MetadataDelta, MetadataImage,
 };
 use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
-use raftsman_net::runtime::{block_on, boxed, current_thread, multi_thread};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
-use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
 use tonic::service::Routes;
 use tower::util::BoxCloneSyncService;
@@ -56,10 +59,10 @@ pub(super) fn start(
     // Heartbeats and requests to the controller have their own thread, so that nothing else delays
     // them.
     let lifecycle = runtime("lifecycle", 1)?;
-    let available = std::thread::available_parallelism().map_or(1, usize::from);
+    let available = thread::available_parallelism().unwrap_or(1);
     let usual_threads = available.div_ceil(2).min(MAX_BACKGROUND_THREADS);
     let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
-    let incarnation = IncarnationId(Uuid::from_random(rand::random()));
+    let incarnation = IncarnationId(Uuid::from_random(random()));
     let metadata = MetadataCache::default();
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
     let deletion = Deletion::open(&mut config, &broker_status, &metadata);
@@ -236,7 +239,7 @@ pub fn metadata_is_current(state: &BrokerState) -> watch::Receiver<bool> {
     let (set_current, is_current) = watch::channel(false);
     let mut images = state.metadata.subscribe();
     let broker_status = state.broker_status.clone();
-    tokio::spawn(boxed(async move {
+    raftsman_env::task::spawn(boxed(async move {
         if images.wait_for(|image| broker_status.is_registered_in(image)).await.is_ok() {
             set_current.send_replace(true);
         }
@@ -267,12 +270,12 @@ async fn accept_when_admitted(
     mut statuses: watch::Receiver<StatusSnapshot>,
     set_ready: watch::Sender<bool>,
 ) {
-    let soon = tokio::time::timeout(CLIENTS_WAIT, statuses.wait_for(|status| status.unfenced)).await;
+    let soon = raftsman_env::time::timeout(CLIENTS_WAIT, statuses.wait_for(|status| status.unfenced)).await;
     if matches!(soon, Ok(Err(_))) {
         return;
     }
     drop(soon);
-    let mut accepting = tokio::task::JoinSet::new();
+    let mut accepting = JoinSet::new();
     for acceptor in acceptors {
         accepting.spawn(boxed(acceptor));
     }
@@ -296,12 +299,12 @@ async fn replace_stuck_network_threads(
     while stuck_writes.wait_for(|stuck| *stuck).await.is_ok() {
         metadata.publish_if_newer(metadata.received());
         threads.replace_stuck(THREAD_TIMEOUT).await;
-        tokio::time::sleep(THREAD_TIMEOUT).await;
+        sleep(THREAD_TIMEOUT).await;
     }
 }
 
 /// Starts the metadata stream, and the thread that publishes new images.
-fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std::thread::JoinHandle<()>, StartError> {
+fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<thread::JoinHandle<()>, StartError> {
     let controllers = state.controller.controllers().clone();
     let (watch, images) = MetadataWatch::new(controllers, state.broker_status.clone());
     let broker_status = state.broker_status.clone();
@@ -310,9 +313,9 @@ fn follow_metadata(state: &Arc<BrokerState>, lifecycle: &Runtime) -> Result<std:
         vec![Arc::new(Replicas(state.clone())), Arc::new(Coordinators(state.clone()))];
     let publisher = Publisher::new(state.metadata.clone(), subscribers);
     let runtime = current_thread().build()?;
-    let thread = std::thread::Builder::new().name("metadata".to_owned());
+    let thread = thread::Builder::new().name("metadata".to_owned());
     let broker_status = state.broker_status.clone();
-    Ok(thread.spawn(move || block_on(&runtime, publisher.run(broker_status, images)))?)
+    Ok(thread.spawn(move || runtime.block_on(publisher.run(broker_status, images)))?)
 }
 
 fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: watch::Receiver<bool>) {
@@ -375,7 +378,7 @@ impl SessionObserver for Replicas {
         self.0.replicas.on_registered(epoch);
     }
 
-    fn on_controller_response(&self, sent: std::time::Instant, response: &HeartbeatOutcome) {
+    fn on_controller_response(&self, sent: Instant, response: &HeartbeatOutcome) {
         self.0.replicas.on_controller_response(sent, response);
     }
 

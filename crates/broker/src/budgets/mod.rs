@@ -7,10 +7,11 @@ mod pool;
 mod top_clients;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_coordinator::runtime::{Budget, Budgets, Demand, Priority};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_log::{PRODUCER_BYTES, ProducerBudget};
 use raftsman_metadata::{BudgetForecast, MetadataImage};
 use raftsman_settings::{Setting, node};

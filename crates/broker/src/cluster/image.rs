@@ -1,9 +1,10 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
@@ -127,7 +128,7 @@ impl MetadataCache {
     pub async fn wait_for_version(&self, version: u64, timeout: Duration) -> bool {
         let mut images = self.image.subscribe();
         let reached = images.wait_for(|image| image.version >= version);
-        matches!(tokio::time::timeout(timeout, reached).await, Ok(Ok(_)))
+        matches!(raftsman_env::time::timeout(timeout, reached).await, Ok(Ok(_)))
     }
 }
 

@@ -3,10 +3,14 @@
 use std::io;
 use std::process::Command;
 
+use raftsman_env::process::{BootId, substitute};
+
 /// Returns the kernel's boot id. An unchanged id means that the page cache survived a restart of the process, even an
 /// unclean one. Returns an empty string if the system has no boot id, and every restart then counts as a reboot.
 pub fn kernel_boot_id() -> String {
-    let id = if cfg!(target_os = "linux") {
+    let id = if let Some(BootId(simulated)) = substitute() {
+        Ok(simulated)
+    } else if cfg!(target_os = "linux") {
         std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
     } else {
         output_of("/usr/sbin/sysctl", &["-n", "kern.bootsessionuuid"])

@@ -51,7 +51,7 @@ impl Publisher {
 
 #[cfg(test)]
 mod tests {
-    use parking_lot::Mutex;
+    use raftsman_env::sync::Mutex;
     use raftsman_metadata::{BrokerRegistration, BrokerState, Durability};
     use raftsman_types::{BrokerEpoch, BrokerId, IncarnationId, Uuid};
 
@@ -97,9 +97,10 @@ mod tests {
         let recorder = Arc::new(Recorder { cache: cache.clone(), seen: Mutex::default() });
         let publisher = Publisher::new(cache.clone(), vec![recorder.clone()]);
         let (offered, images) = watch::channel(Arc::default());
-        let running = tokio::spawn(publisher.run(Arc::new(BrokerStatus::new(BrokerId(1), THIS_RUN, None)), images));
+        let running =
+            raftsman_env::task::spawn(publisher.run(Arc::new(BrokerStatus::new(BrokerId(1), THIS_RUN, None)), images));
         offered.send_replace(image(1, IncarnationId::ZERO));
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
         assert_eq!((cache.load().version, cache.received().version), (0, 0));
         offered.send_replace(image(2, THIS_RUN));
         let mut shown = cache.subscribe();

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::sleep;
 use raftsman_metadata::MetadataImage;
 use raftsman_replica::ReplicaManager;
 use raftsman_rpc::controller::{LostReplica, ReportRemovalsRequest};
@@ -26,7 +27,7 @@ pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &Cont
             let lost = replicas.lost_replicas().into_iter().take(MAX_REPLICAS_PER_REPORT);
             let lost = lost.map(|(at, epoch)| LostReplica { at: Some(at.into()), partition_epoch: epoch.0 });
             report(controller, ReportRemovalsRequest { lost: lost.collect(), ..Default::default() }).await;
-            tokio::time::sleep(DISK_INTERVAL).await;
+            sleep(DISK_INTERVAL).await;
         }
     };
     let of_bucket = async {
@@ -34,7 +35,7 @@ pub(crate) async fn report_removals(replicas: &ReplicaManager, controller: &Cont
         while images.wait_for(|image| !image.abandoned_prefixes.is_empty()).await.is_ok() {
             let emptied = replicas.empty_abandoned_prefixes().await.iter().map(|id| id_bytes(id.0)).collect();
             report(controller, ReportRemovalsRequest { emptied, ..Default::default() }).await;
-            tokio::time::sleep(BUCKET_INTERVAL).await;
+            sleep(BUCKET_INTERVAL).await;
         }
     };
     tokio::join!(of_disks, of_bucket);

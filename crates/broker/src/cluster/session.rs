@@ -2,6 +2,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::task::{JoinError, spawn_blocking};
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::{BrokerCondition, BudgetForecast, CoordinatorMemory, Generations, LogReport, MetadataImage};
 use raftsman_net::overload::{extend, sleep_until};
 use raftsman_net::tick::next_tick;
@@ -10,8 +12,6 @@ use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
 use raftsman_rpc::{RepeatedPeers, generations_to_pb, id_bytes};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode};
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinError;
-use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
@@ -35,7 +35,7 @@ pub(crate) trait SessionObserver: Send + Sync {
     /// Called when this broker has registered and received a new epoch.
     fn on_registered(&self, epoch: BrokerEpoch);
     /// Called when the active controller responds to a heartbeat that was sent at `sent`.
-    fn on_controller_response(&self, sent: std::time::Instant, response: &HeartbeatOutcome);
+    fn on_controller_response(&self, sent: Instant, response: &HeartbeatOutcome);
     /// Called before the broker registers again because the active controller no longer knows its registration.
     fn on_deposed(&self);
     /// Whether this broker asks to be fenced, because a disk has stalled.
@@ -170,7 +170,7 @@ impl Session {
             if crate::retry_log::is_new(&format!("registering broker {}", self.broker_status.node_id), &trouble) {
                 tracing::warn!(broker = %self.broker_status.node_id, "not registered yet: {trouble}");
             }
-            tokio::time::sleep(wait).await;
+            sleep(wait).await;
         }
     }
 
@@ -187,9 +187,9 @@ impl Session {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, JoinError> {
-        let mut work = tokio::task::spawn_blocking(work);
+        let mut work = spawn_blocking(work);
         loop {
-            if let Ok(outcome) = tokio::time::timeout(self.heartbeat_interval, &mut work).await {
+            if let Ok(outcome) = timeout(self.heartbeat_interval, &mut work).await {
                 return outcome;
             }
             self.observer.wants_fence();
@@ -203,7 +203,7 @@ impl Session {
         loop {
             let deadline = Instant::now() + Duration::from_secs(3600);
             let Some(address) = controllers.next_address(&mut search, deadline).await else {
-                tokio::time::sleep(SLOW_RETRY).await;
+                sleep(SLOW_RETRY).await;
                 continue;
             };
             match self.stream(&address).await {
@@ -216,7 +216,7 @@ impl Session {
                     self.broker_status.set_unfenced(false);
                     // Back off before registering again, to avoid a busy loop. A controller of an older release just
                     // returns the existing registration, so the replicas may still count as missing afterwards.
-                    tokio::time::sleep(RETRY).await;
+                    sleep(RETRY).await;
                     return;
                 }
                 StreamEnd::DirectoriesReopened => {
@@ -230,7 +230,7 @@ impl Session {
                     tracing::debug!("the session stream ended: {error:?}");
                     controllers.on_failure(Purpose::Session, &address, &error, &mut search);
                     if matches!(error, AttemptError::Denied(_)) {
-                        tokio::time::sleep(SLOW_RETRY).await;
+                        sleep(SLOW_RETRY).await;
                     }
                 }
             }
@@ -257,7 +257,7 @@ impl Session {
         }
         let mut rpc = Rpc::new(channel);
         let opening = rpc.broker_session(ReceiverStream::new(outgoing));
-        let replies = match tokio::time::timeout(extend(self.session_timeout), opening).await {
+        let replies = match timeout(extend(self.session_timeout), opening).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return StreamEnd::Broken(classify(address, &status)),
             Err(_) => return StreamEnd::Broken(AttemptError::Unknown(format!("{address}: the request timed out"))),
@@ -361,7 +361,7 @@ impl Session {
             unclean_leader_election: reply.unclean_leader_election,
         };
         if let Some(sent) = sent {
-            self.observer.on_controller_response(sent.into_std(), &response);
+            self.observer.on_controller_response(sent, &response);
         }
         self.broker_status.set_unfenced(!reply.fenced);
         if reply.may_shut_down {

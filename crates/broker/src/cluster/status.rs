@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 use tokio::sync::watch;
@@ -15,7 +16,7 @@ pub struct BrokerStatus {
     status: watch::Sender<StatusSnapshot>,
     offline_directories: watch::Sender<BTreeSet<DirectoryId>>,
     /// The directories that have resumed since the last registration.
-    pub(super) resumed_directories: parking_lot::Mutex<BTreeSet<DirectoryId>>,
+    pub(super) resumed_directories: Mutex<BTreeSet<DirectoryId>>,
 }
 
 /// The part of [`BrokerStatus`] that changes.
@@ -51,7 +52,7 @@ impl BrokerStatus {
             cluster_id: cluster_id.map(OnceLock::from).unwrap_or_default(),
             status: watch::Sender::new(status),
             offline_directories: watch::Sender::default(),
-            resumed_directories: parking_lot::Mutex::default(),
+            resumed_directories: Mutex::default(),
         }
     }
 

@@ -3,13 +3,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::task::{spawn_blocking, yield_now};
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord};
 use raftsman_rpc::ConvertError;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{MetadataUpdate, SnapshotPart, WatchMetadataRequest, metadata_update::Update};
 use raftsman_rpc::metadata::Batch;
 use tokio::sync::watch;
-use tokio::time::Instant;
 use tonic::Streaming;
 
 use super::BrokerStatus;
@@ -144,7 +145,7 @@ impl MetadataWatch {
             position: self.image.position().map(Into::into),
         };
         let mut rpc = Rpc::new(channel).max_decoding_message_size(MAX_UPDATE_BYTES);
-        match tokio::time::timeout(self.controllers.timers.attempt_timeout(), rpc.watch_metadata(request)).await {
+        match timeout(self.controllers.timers.attempt_timeout(), rpc.watch_metadata(request)).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(classify(address, &status)),
             Err(_) => Err(AttemptError::Unknown(format!("{address}: the request timed out"))),
@@ -166,7 +167,7 @@ impl MetadataWatch {
         }
         self.offer();
         // Yield so that heartbeats, which run on this thread, are not delayed by a backlog of updates.
-        tokio::task::yield_now().await;
+        yield_now().await;
         Ok(())
     }
 
@@ -208,6 +209,6 @@ fn replay(mut image: MetadataImage, batch: Bytes) -> Result<MetadataImage, Watch
 async fn off_thread(
     build: impl FnOnce() -> Result<MetadataImage, WatchError> + Send + 'static,
 ) -> Result<MetadataImage, WatchError> {
-    let built = tokio::task::spawn_blocking(build).await;
+    let built = spawn_blocking(build).await;
     built.map_err(|error| WatchError::Attempt(AttemptError::Unknown(error.to_string())))?
 }

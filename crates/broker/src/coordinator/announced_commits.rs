@@ -8,8 +8,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_coordinator::transactions::Request;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_net::overload::extend;
 use raftsman_types::ProducerId;
 use tokio::sync::oneshot;
@@ -29,8 +30,8 @@ impl AnnouncedCommits {
         let (sender, arrived) = oneshot::channel();
         self.0.lock().insert(producer, sender);
         let expected = self.0.clone();
-        tokio::spawn(async move {
-            if tokio::time::timeout(extend(OVERDUE_AFTER), arrived).await.is_err() {
+        raftsman_env::task::spawn(async move {
+            if timeout(extend(OVERDUE_AFTER), arrived).await.is_err() {
                 expected.lock().remove(&producer);
                 on_overdue();
             }

@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use raftsman_coordinator::groups::{Late, Request};
+use raftsman_env::task::unconstrained;
+use raftsman_env::time::sleep;
 use raftsman_replica::Clock;
 use raftsman_types::MonotonicTime;
 use tokio::sync::{Mutex, MutexGuard};
@@ -37,7 +39,7 @@ impl<'a> CommitConnection<'a> {
     /// Waits for the commits that were polled earlier.
     pub(super) async fn take_turn(self) -> MutexGuard<'a, ConfirmedAt> {
         // A task that has used up its budget would otherwise yield without joining the mutex's queue.
-        tokio::task::unconstrained(self.order.0.lock()).await
+        unconstrained(self.order.0.lock()).await
     }
 
     /// Whether a commit that seemed late is from a live client after all.
@@ -49,7 +51,7 @@ impl<'a> CommitConnection<'a> {
         }
         // Consumers that keep overwriting each other's offset wait only once.
         if !(late.is_contested && confirmed_at.is_some()) {
-            tokio::time::sleep(CLOSE_WAIT).await;
+            sleep(CLOSE_WAIT).await;
         }
         *confirmed_at = Some(CLOCK.monotonic());
         !is_closed()

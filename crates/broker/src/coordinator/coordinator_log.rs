@@ -3,8 +3,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
-use tokio::time::Instant;
 
 use raftsman_replica::{
     Acks, AppendError, AppendOrigin, Appended, DeleteRecordsError, DeletionGuard, FetchError, FetchRead, Fetched,

@@ -1,12 +1,13 @@
 //! The coordinators' retried work that keeps failing, for health checks.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::COORDINATOR_FAILING;
 use raftsman_coordinator::transactions::Partition;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_net::Streak;
 use raftsman_types::{BrokerId, ErrorCode};
 

@@ -1,11 +1,13 @@
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_coordinator::groups::Groups;
 use raftsman_coordinator::runtime::{Machine, Record, RecordError, Stored, TransactionEnd};
 use raftsman_coordinator::share_state::ShareState;
 use raftsman_coordinator::transactions::Transactions;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_records::{BatchError, ControlRecordType, RecordBatch, split_batches};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
@@ -60,7 +62,7 @@ pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardD
                 } else {
                     runtime.report(Line::retried("failed loads of a coordinator", &what, &error));
                 }
-                tokio::time::sleep(RETRY).await;
+                sleep(RETRY).await;
             }
         }
     }
@@ -80,7 +82,7 @@ async fn load<M: Machine>(
     // Loads run on a limited number of blocking threads, because a failover can move many large partitions to this
     // broker.
     let _place = runtime.loads.acquire().await.map_err(|_| LoadError::Stopping)?;
-    tokio::task::spawn_blocking(move || plan.read(&*log)).await.map_err(|_| LoadError::Stopping)?
+    spawn_blocking(move || plan.read(&*log)).await.map_err(|_| LoadError::Stopping)?
 }
 
 /// The part of a log that a shard is loaded from.

@@ -6,10 +6,10 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, join, join_all, ready};
 use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_coordinator::transactions::Partition;
+use raftsman_env::runtime::Handle;
+use raftsman_env::time::Instant;
 use raftsman_replica::{HeldWakes, ReplicaManager, TransactionMarker};
 use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
-use tokio::runtime::Handle;
-use tokio::time::Instant;
 
 use super::failures::Failures;
 use super::{CoordinatorService, OFFSETS_TOPIC};

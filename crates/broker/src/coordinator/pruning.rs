@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use raftsman_coordinator::share_state::{Action, Key, Request, ShareState};
+use raftsman_env::time::sleep;
 use raftsman_metadata::StaticSettings;
 use raftsman_types::{ErrorCode, Offset};
 
@@ -32,7 +33,7 @@ pub(super) type Obsolete = Vec<(Driver, Offset)>;
 pub(super) async fn run(runtime: Weak<Runtime<ShareState>>) {
     let mut obsolete = Obsolete::new();
     loop {
-        tokio::time::sleep(INTERVAL).await;
+        sleep(INTERVAL).await;
         let Some(runtime) = runtime.upgrade() else { return };
         obsolete = round(&runtime, obsolete).await;
     }

@@ -1,12 +1,11 @@
-use std::sync::LazyLock;
-
 use raftsman_coordinator::runtime::{Connection, Origin, RequestId};
+use raftsman_env::process::PerProcess;
 use raftsman_protocol::Str;
 use raftsman_replica::SystemClock;
 use raftsman_types::{MonotonicTime, Principal};
 
 /// The clock of the group and transaction coordinators, which also dates their clients' connections.
-pub(crate) static CLOCK: LazyLock<SystemClock> = LazyLock::new(SystemClock::start);
+pub(crate) static CLOCK: PerProcess<SystemClock> = PerProcess::new(SystemClock::start);
 
 /// The sender of a request to a coordinator.
 #[derive(Debug, Clone)]

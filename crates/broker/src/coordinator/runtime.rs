@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use parking_lot::{Mutex, RwLock};
 use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
+use raftsman_env::sync::{Mutex, RwLock};
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta, ShardBytes};
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, TransactionMarker};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, Uuid};
 use tokio::sync::{Notify, Semaphore, oneshot};
-use tokio::time::Instant;
 
 use super::batches::Limits;
 use super::failures::Failures;
@@ -177,7 +177,7 @@ impl<M: Machine> Runtime<M> {
             let mut changed = pin!(self.shards_changed.notified());
             changed.as_mut().enable();
             let Some(max_wait) = max_wait() else { return };
-            if tokio::time::timeout_at(began + max_wait, changed).await.is_err() {
+            if timeout_at(began + max_wait, changed).await.is_err() {
                 return;
             }
         }
@@ -228,7 +228,7 @@ impl<M: Machine> Runtime<M> {
     ) -> ShardReply<M> {
         let received = match timeout {
             None => Ok(receiver.await),
-            Some(timeout) => tokio::time::timeout(timeout, receiver).await,
+            Some(timeout) => raftsman_env::time::timeout(timeout, receiver).await,
         };
         match received {
             Ok(Ok(response)) => response,

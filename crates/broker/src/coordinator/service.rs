@@ -1,17 +1,17 @@
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use raftsman_coordinator::groups::{
     self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
 };
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
-use raftsman_net::runtime::boxed;
 use raftsman_protocol::messages::list_groups::ListedGroup;
 use raftsman_replica::{ReplicaManager, TransactionMarker};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
-use tokio::runtime::Handle;
 use tokio::sync::{Mutex, oneshot};
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig};

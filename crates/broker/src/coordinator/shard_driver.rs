@@ -3,11 +3,12 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use raftsman_coordinator::runtime::{
     Budget, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
 };
+use raftsman_env::sync::{Mutex, MutexGuard};
+use raftsman_env::time::sleep;
 use raftsman_metadata::{MetadataImage, ShardBytes};
 use raftsman_net::panics::contain;
 use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicIdPartition};
@@ -398,7 +399,7 @@ impl<M: Machine> ShardDriver<M> {
             let log = &self.runtime.log;
             let outcome = log.committed(self.at, self.leader_epoch, newest.last_offset, COMMIT_WAIT).await;
             if let Some(pause) = self.handle_commit_result(newest, outcome) {
-                tokio::time::sleep(pause).await;
+                sleep(pause).await;
             }
         }
     }

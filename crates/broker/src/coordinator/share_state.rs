@@ -1,16 +1,16 @@
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use raftsman_coordinator::groups::NewSharePartitions;
 use raftsman_coordinator::share_state::{
     Action, Change, EpochHistory, Key, NOT_BEGUN, Reply, Request, ShareState, Stored,
 };
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{MetadataDelta, MetadataImage};
-use raftsman_net::runtime::boxed;
 use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch};
-use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
 use super::runtime::{Runtime, RuntimeConfig, leader_of};
@@ -92,7 +92,7 @@ impl ShareStateService {
                 Err(error) if is_temporary(error) && asked_at.elapsed() < max_wait => {}
                 _ => return response,
             }
-            let _ = tokio::time::timeout(RETRY_BACKOFF, images.changed()).await;
+            let _ = timeout(RETRY_BACKOFF, images.changed()).await;
         }
     }
 
@@ -143,7 +143,7 @@ impl ShareStateService {
 
     /// Waits for the states that are being loaded, but not longer than `max_wait`.
     pub(crate) async fn wait_until_loaded(&self, max_wait: Duration) {
-        let _ = tokio::time::timeout(max_wait, self.runtime.wait_for_all_shards()).await;
+        let _ = timeout(max_wait, self.runtime.wait_for_all_shards()).await;
     }
 
     pub(crate) fn is_loading(&self) -> bool {

@@ -1,11 +1,10 @@
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use raftsman_coordinator::runtime::Machine;
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
 use rand::Rng;
 use rand::rngs::StdRng;
-use tokio::runtime::Handle;
 
 use super::loader;
 use super::runtime::{CallSender, Runtime};
@@ -76,7 +75,7 @@ impl<M: Machine> Shell<M> {
     /// Calls `run` with the thread's random generator, or with the seeded generator of a simulation.
     pub fn with_rng<T>(&self, run: impl FnOnce(&mut dyn Rng) -> T) -> T {
         match self {
-            Shell::Running(..) => run(&mut rand::rng()),
+            Shell::Running(..) => run(&mut raftsman_env::random::rng()),
             Shell::Stepped(work) => run(&mut work.lock().rng),
         }
     }

@@ -3,6 +3,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use raftsman_coordinator::runtime::Machine;
+use raftsman_env::time::sleep;
 use raftsman_types::MonotonicTime;
 use tokio::sync::Notify;
 
@@ -58,7 +59,7 @@ pub(super) async fn run<M: Machine>(runtime: Weak<Runtime<M>>) {
         let next = MonotonicTime::from_millis(timer.wakes_at_ms.load(Ordering::Acquire));
         let wait = next.since(live.now().monotonic).clamp(Duration::from_millis(1), IDLE);
         tokio::select! {
-            () = tokio::time::sleep(wait) => {}
+            () = sleep(wait) => {}
             () = timer.earlier.notified() => {}
             () = live.stopped.notified() => return,
         }

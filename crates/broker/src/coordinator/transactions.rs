@@ -1,5 +1,5 @@
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -7,11 +7,11 @@ use raftsman_coordinator::transactions::{
     AddPartitions, Call, CallResult, Filter, ListedTransaction, Partition, Reply, Request, Status, Transaction,
     Transactions,
 };
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{MetadataDelta, MetadataImage, features};
-use raftsman_net::runtime::boxed;
 use raftsman_replica::ReplicaManager;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, ProducerId};
-use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
 use super::announced_commits::AnnouncedCommits;
@@ -141,7 +141,7 @@ impl TransactionService {
                 Some(max_wait) if asked_at.elapsed() < max_wait => {}
                 _ => return outcomes,
             }
-            let _ = tokio::time::timeout(RETRY_BACKOFF, images.changed()).await;
+            let _ = timeout(RETRY_BACKOFF, images.changed()).await;
         }
     }
 

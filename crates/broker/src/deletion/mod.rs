@@ -14,9 +14,11 @@ mod stored;
 mod writers;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::Condition;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, sleep};
 pub use raftsman_replica::DeletionGuard;
 
 pub use self::status::{Cause, DeletionStatus, Finding};
@@ -95,14 +97,14 @@ async fn exchange_regularly(state: &BrokerState) {
         let is_outdated = status.is_metadata_outdated();
         if was_outdated && !is_outdated {
             let replicas = state.replicas.clone();
-            if let Err(error) = tokio::task::spawn_blocking(move || replicas.set_retained_aside()).await {
+            if let Err(error) = spawn_blocking(move || replicas.set_retained_aside()).await {
                 tracing::error!("the replicas that were moved to other brokers were not set aside: {error}");
             }
         }
         was_outdated = is_outdated;
         match pause {
             EXCHANGE_INTERVAL => raftsman_net::tick::sleep_until_tick(pause).await,
-            _ => tokio::time::sleep(pause).await,
+            _ => sleep(pause).await,
         }
         pause = if status.knows_time() { EXCHANGE_INTERVAL } else { (pause * 5 / 4).min(EXCHANGE_INTERVAL) };
     }
@@ -143,10 +145,10 @@ async fn store_changes(state: &Arc<BrokerState>) {
     let mut has_failed = false;
     loop {
         match has_failed {
-            true => tokio::time::sleep(STORE_RETRY).await,
+            true => sleep(STORE_RETRY).await,
             false => state.deletion.status.changed().await,
         }
-        tokio::time::sleep(STORE_DELAY).await;
+        sleep(STORE_DELAY).await;
         let stored = store_off_thread(state).await;
         if let (Err(error), false) = (&stored, has_failed) {
             tracing::warn!("cannot store the metadata position, trying again: {error}");
@@ -162,7 +164,7 @@ pub(crate) fn store(state: &BrokerState) -> Result<(), String> {
 
 async fn store_off_thread(state: &Arc<BrokerState>) -> Result<(), String> {
     let state = Arc::clone(state);
-    tokio::task::spawn_blocking(move || store(&state)).await.map_err(|error| error.to_string())?
+    spawn_blocking(move || store(&state)).await.map_err(|error| error.to_string())?
 }
 
 /// Lifts the deletion suspensions of the whole cluster on an operator's confirmation. Returns the suspensions that were

@@ -1,8 +1,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
-use parking_lot::{Mutex, RwLock};
+use raftsman_env::random::random;
+use raftsman_env::sync::{Mutex, RwLock};
+use raftsman_env::time::{Instant, system_time};
 use raftsman_log::fs::FileSystem;
 use raftsman_metadata::{Ancestry, MAX_CLOCK_SKEW_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
 use raftsman_replica::DeletionGuard;
@@ -121,7 +123,7 @@ impl DeletionStatus {
         }
         if let Some(evidence) = evidence {
             let message = format!("the logs of broker {} are newer than the metadata: {evidence}", self.node_id);
-            state.suspensions.raise(rand::random(), SuspensionCause::NewerLogs, &message);
+            state.suspensions.raise(random(), SuspensionCause::NewerLogs, &message);
         }
         let mut nodes = image.brokers.keys().chain(image.controllers.keys()).chain([&position.activation.controller]);
         state.is_alone = nodes.all(|id| *id == self.node_id);
@@ -136,7 +138,7 @@ impl DeletionStatus {
     /// Applies the active controller's response. `reply` is `None` if the controller runs version 0.2.0, which does not
     /// compare clocks. This broker then trusts its own clock.
     pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
-        let own = WallTime::from(SystemTime::now());
+        let own = WallTime::from(system_time());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
         self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
         // Until other nodes have sent it their clock readings, a newly elected controller reports neither a majority
@@ -254,7 +256,7 @@ impl DeletionGuard for DeletionStatus {
         state.applied.is_some()
             && state.suspensions.unconfirmed().next().is_none()
             && !state.is_split
-            && state.majority_time().is_some_and(|majority| is_near(majority, SystemTime::now().into()))
+            && state.majority_time().is_some_and(|majority| is_near(majority, system_time().into()))
     }
 
     fn may_delete_objects(&self) -> bool {
@@ -337,7 +339,7 @@ mod tests {
 
     #[test]
     fn a_clock_has_to_be_near_the_last_known_majority() {
-        let (status, now) = (start(&[], 10, 1), WallTime::from(SystemTime::now()));
+        let (status, now) = (start(&[], 10, 1), WallTime::from(system_time()));
         let skews = vec![ClockSkew { node_id: 2, ahead_ms: DAY_MS }];
         for (majority_time_ms, skews, may_delete) in [
             (None, Vec::new(), true),
@@ -354,7 +356,7 @@ mod tests {
 
     #[test]
     fn a_single_node_follows_its_clock_immediately_after_a_sleep() {
-        let (status, later) = (start(&[], 10, 1), WallTime(WallTime::from(SystemTime::now()).0 + DAY_MS));
+        let (status, later) = (start(&[], 10, 1), WallTime(WallTime::from(system_time()).0 + DAY_MS));
         assert_ne!(status.trusted_time(later), later);
         let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(1), 11)));
         status.observe(&MetadataImage { version: 11, cluster_id, controller, ..MetadataImage::default() }, || None);
@@ -373,7 +375,7 @@ mod tests {
 
     #[test]
     fn the_time_of_the_last_majority_is_used_while_no_majority_agrees() {
-        let (status, own) = (start(&[], 10, 1), WallTime::from(SystemTime::now()));
+        let (status, own) = (start(&[], 10, 1), WallTime::from(system_time()));
         let (majority, skews) = (WallTime(own.0 + DAY_MS), vec![ClockSkew { node_id: 1, ahead_ms: -DAY_MS }]);
         for majority_time_ms in [Some(majority.0), None] {
             status.take_reply(Some(CheckDeletionReply {

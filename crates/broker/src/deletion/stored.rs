@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use prost::Message;
+use raftsman_env::random::random;
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_log::{StateFile, StoredState};
 use raftsman_metadata::{SuspensionCause, Suspensions};
@@ -16,7 +17,7 @@ use raftsman_rpc::suspensions_to_pb;
 pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
     let file = StateFile::METADATA_POSITION;
     let decode = |content: &[u8]| StoredPosition::decode(content).ok().filter(|it| !it.cluster_id.is_empty());
-    match file.read(&RealFs::new(), directory, decode) {
+    match file.read(&*RealFs::new().unless_simulated(), directory, decode) {
         Ok(StoredState::Intact(stored)) => Ok(Some(stored)),
         Ok(StoredState::Corrupt) => Err(format!("{} and its copy are corrupt", file.path(directory).display())),
         Err(error) if std::fs::read_dir(directory).is_ok() => Err(error.to_string()),
@@ -35,7 +36,7 @@ pub(super) fn write(fs: &dyn FileSystem, directory: &Path, stored: &StoredPositi
 /// The position file cannot be written in an existing log directory.
 pub fn suspend_deletion(log_dirs: &[PathBuf], cluster_id: &str, reason: &str) -> Result<(), String> {
     let mut raised = Suspensions::default();
-    raised.raise(rand::random(), SuspensionCause::NewerLogs, reason);
+    raised.raise(random(), SuspensionCause::NewerLogs, reason);
     log_dirs.iter().filter(|directory| directory.is_dir()).try_for_each(|directory| {
         // If the existing position file is corrupt, overwrite it. Nothing is lost: at startup a corrupt file would only
         // suspend deletion with the cause `NewerLogs`, and the new file has such a suspension too.

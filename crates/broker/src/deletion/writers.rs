@@ -11,11 +11,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::{BACKUP_FAILING, TIERING_FAILING};
+use raftsman_env::random::random;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::{MetadataImage, RemoteLogUse, SuspensionCause};
 use raftsman_records::crc32c;
 use raftsman_replica::{DeletionGuard, RemoteConfig};
@@ -49,7 +51,7 @@ pub(super) struct GuardedBucket {
     /// The state of the checks for a second writer. The lock is held during a check. All deletions that queue for the
     /// lock meanwhile share the result of the next check.
     checks: Mutex<Checks>,
-    outage: parking_lot::Mutex<Outage>,
+    outage: raftsman_env::sync::Mutex<Outage>,
 }
 
 /// How the checks fare. Unlike [`Checks`], it can be read while a check hangs.
@@ -110,7 +112,7 @@ impl GuardedBucket {
             has_backups: remote.backup_interval.is_some(),
             is_marked: AtomicBool::new(false),
             checks: Mutex::default(),
-            outage: parking_lot::Mutex::default(),
+            outage: raftsman_env::sync::Mutex::default(),
         }
     }
 
@@ -140,7 +142,7 @@ impl GuardedBucket {
                 self.checks.lock().await.ahead_since.clear();
             }
             let mut check = std::pin::pin!(self.check(is_current));
-            let outcome = match tokio::time::timeout(MIN_OUTAGE, &mut check).await {
+            let outcome = match timeout(MIN_OUTAGE, &mut check).await {
                 Ok(outcome) => outcome,
                 Err(_) => {
                     tracing::warn!("the object storage has not responded for {} s", MIN_OUTAGE.as_secs());
@@ -152,7 +154,7 @@ impl GuardedBucket {
             if let Err(error) = &outcome {
                 tracing::debug!("cannot check the object storage for a second writer: {error}");
             }
-            tokio::time::sleep(if outcome.is_ok() { self.interval } else { MIN_INTERVAL }).await;
+            sleep(if outcome.is_ok() { self.interval } else { MIN_INTERVAL }).await;
         }
     }
 
@@ -161,7 +163,7 @@ impl GuardedBucket {
     /// and another cluster's marker will then suspend deletion again.
     pub async fn marker_ids(&self) -> Vec<u64> {
         let cluster_id = self.broker.cluster_id().unwrap_or_default();
-        let listed = tokio::time::timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
+        let listed = timeout(LIST_TIMEOUT, self.markers(&cluster_id)).await;
         match listed.unwrap_or_else(|_| Err(BucketError::Failed("the listing timed out".to_owned()))) {
             Ok(markers) => markers.iter().map(|marker| marker.id).collect(),
             Err(error) => {
@@ -248,7 +250,7 @@ impl GuardedBucket {
         Some(WriterMarker {
             address: crc32c(addresses.join(",").as_bytes()),
             storage: self.storage,
-            id: rand::random(),
+            id: random(),
             broker: own.id,
             broker_epoch: own.broker_epoch,
             incarnation: own.incarnation,
@@ -361,7 +363,7 @@ mod tests {
 
     /// The stored keys, and the result of all listings if they do not work. `Pending` makes them hang.
     #[derive(Debug, Default)]
-    struct Keys(parking_lot::Mutex<Vec<String>>, parking_lot::Mutex<Option<Poll<BucketError>>>);
+    struct Keys(raftsman_env::sync::Mutex<Vec<String>>, raftsman_env::sync::Mutex<Option<Poll<BucketError>>>);
 
     impl Bucket for Keys {
         fn put<'a>(&'a self, key: &'a str, _: Vec<Bytes>) -> BucketFuture<'a, ()> {

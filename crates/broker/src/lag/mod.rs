@@ -6,9 +6,10 @@ mod uncommitted;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use raftsman_coordinator::groups::StoredGroup;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::{MetadataImage, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::redrive::JOURNAL_SUFFIX;
@@ -169,7 +170,7 @@ fn activity(group: &StoredGroup) -> Activity {
 }
 
 fn now_ms() -> i64 {
-    WallTime::from(SystemTime::now()).0
+    WallTime::from(system_time()).0
 }
 
 /// The groups that read selected topics, the most important first.
@@ -265,7 +266,7 @@ impl LagReport {
 /// lookups may time out before all are done, so each pair gets one lookup before any pair gets a second. Within that rule
 /// the order is random, so that a timeout does not always skip the same partitions.
 fn lookup_order(counts: impl Iterator<Item = usize>) -> Vec<usize> {
-    let (mut rounds, mut first, mut rng) = (Vec::<Vec<usize>>::new(), 0, rand::rng());
+    let (mut rounds, mut first, mut rng) = (Vec::<Vec<usize>>::new(), 0, raftsman_env::random::rng());
     for count in counts {
         let mut indexes = Vec::from_iter(first..first + count);
         indexes.shuffle(&mut rng);

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_protocol::Str;
 use raftsman_replica::ConsumerLag;
 use raftsman_types::{Offset, TopicId};

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_types::{BrokerId, ErrorCode};
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use super::Peers;
@@ -89,7 +89,7 @@ impl<I: BatchItem> Batches<I> {
     async fn ask_all(self: Arc<Self>, broker: BrokerId) {
         while let Some((items, senders)) = self.next(broker) {
             let mut asked = pin!(I::ask(&self.peers, broker, &items));
-            let (responses, was_slow) = match tokio::time::timeout(SLOW_REQUEST_THRESHOLD, &mut asked).await {
+            let (responses, was_slow) = match timeout(SLOW_REQUEST_THRESHOLD, &mut asked).await {
                 Ok(responses) => (responses, false),
                 Err(_) => {
                     self.update_queue(broker, |queue| {

@@ -4,6 +4,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::timeout;
 use raftsman_metadata::Authorizer;
 use raftsman_net::{Security, root_cause};
 use raftsman_rpc::Authorized;
@@ -56,8 +58,7 @@ impl Consoles {
         let connector = raftsman_net::connector(TIMEOUT, self.security.clone());
         let channel = endpoint.map_err(|error| root_cause(&error))?.connect_with_connector_lazy(connector);
         let mut client = ConsoleClient::new(channel).max_decoding_message_size(MAX_HISTORY_BYTES);
-        match tokio::time::timeout(TIMEOUT, client.history(HistoryRequest { broker_id: broker.0, wants_samples })).await
-        {
+        match timeout(TIMEOUT, client.history(HistoryRequest { broker_id: broker.0, wants_samples })).await {
             Ok(Ok(reply)) => Ok(Some(reply.into_inner().samples)),
             Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
             Ok(Err(status)) => Err(root_cause(&status)),
@@ -77,8 +78,7 @@ impl Console for Consoles {
         if !wants_samples {
             return Ok(Response::new(HistoryReply::default()));
         }
-        let samples =
-            tokio::task::spawn_blocking(move || export()).await.unwrap_or_else(|error| Err(error.to_string()));
+        let samples = spawn_blocking(move || export()).await.unwrap_or_else(|error| Err(error.to_string()));
         Ok(Response::new(HistoryReply { samples: samples.map_err(Status::internal)?.into() }))
     }
 }

@@ -3,7 +3,8 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::sleep;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_net::{ExpectedNode, Security};
 use raftsman_protocol::Request;
@@ -91,12 +92,12 @@ impl Peers {
         let fenced = images.wait_for(|image| !is_present(image, broker));
         let mut unreachable = self.unreachable.subscribe();
         let cut_off = async {
-            tokio::time::sleep(BROKEN_LINK_TIMEOUT).await;
+            sleep(BROKEN_LINK_TIMEOUT).await;
             unreachable.wait_for(|brokers| brokers.contains(&broker)).await.is_ok()
         };
         let response = tokio::select! {
             biased;
-            asked = tokio::time::timeout(timeout, self.ask_with_retries(broker, request, version)) => {
+            asked = raftsman_env::time::timeout(timeout, self.ask_with_retries(broker, request, version)) => {
                 asked.unwrap_or(Err(PeerError::TimedOut { broker, api: R::KEY, timeout }))
             }
             _ = fenced => Err(PeerError::Absent(broker)),
@@ -163,7 +164,7 @@ impl Peers {
 
     /// Whether a broker neither responds to a new connection within `timeout` nor refuses it.
     pub(crate) async fn is_silent(&self, broker: BrokerId, timeout: Duration) -> bool {
-        match tokio::time::timeout(timeout, self.open(broker)).await {
+        match raftsman_env::time::timeout(timeout, self.open(broker)).await {
             Ok(Err(PeerError::Connection { error, .. })) => {
                 matches!(error.kind(), ErrorKind::HostUnreachable | ErrorKind::NetworkUnreachable)
             }
@@ -175,7 +176,8 @@ impl Peers {
     /// Whether a broker has a controller, or may be beyond a network partition. A broker that refuses connections
     /// is probably stopped. Each of two attempts takes up to `timeout`.
     pub(crate) async fn may_have_controller(&self, broker: BrokerId, timeout: Duration) -> bool {
-        match tokio::time::timeout(timeout, self.ask_with_retries(broker, &DescribeClusterRequest::default(), 2)).await
+        match raftsman_env::time::timeout(timeout, self.ask_with_retries(broker, &DescribeClusterRequest::default(), 2))
+            .await
         {
             Ok(Ok(cluster)) => !cluster.is_stale,
             _ => self.is_silent(broker, timeout).await,

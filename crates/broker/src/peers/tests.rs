@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::Partition;
+use raftsman_env::runtime::Handle;
+use raftsman_env::task::JoinHandle;
 use raftsman_metadata::{BrokerRegistration, BrokerState, Durability, Listener, MetadataImage};
 use raftsman_protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use raftsman_protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
@@ -15,9 +17,7 @@ use raftsman_protocol::{ApiKey, Message, Reader, RequestHeader, encode_response}
 use raftsman_types::{BrokerEpoch, BrokerId, ErrorCode, IncarnationId, ProducerEpoch, ProducerId, Uuid};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::JoinHandle;
 
 use super::{Batches, Marker, PeerError, Peers};
 
@@ -43,9 +43,9 @@ impl OtherBroker {
         let peers = Peers::new(BrokerId(1), raftsman_net::Security::Plaintext);
         peers.publish(&image(port, BrokerState::Unfenced));
         let (sender, asked) = mpsc::unbounded_channel();
-        tokio::spawn(async move {
+        raftsman_env::task::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(serve(stream, sender.clone()));
+                raftsman_env::task::spawn(serve(stream, sender.clone()));
             }
         });
         (OtherBroker { port, asked }, peers)
@@ -137,7 +137,7 @@ fn all(error: ErrorCode) -> Vec<(Partition, ErrorCode)> {
 
 fn ask(batches: &Arc<Batches<Marker>>, producer: i64) -> JoinHandle<Vec<(Partition, ErrorCode)>> {
     let batches = Arc::clone(batches);
-    tokio::spawn(async move { batches.ask(OTHER, marker(producer)).await })
+    raftsman_env::task::spawn(async move { batches.ask(OTHER, marker(producer)).await })
 }
 
 #[tokio::test]

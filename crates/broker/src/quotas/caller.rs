@@ -1,8 +1,9 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataImage, QuotaKind};
 use raftsman_quota::Quota;
 use raftsman_types::Caller;

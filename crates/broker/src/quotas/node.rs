@@ -1,7 +1,8 @@
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::Condition;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataImage, QuotaKind};
 use raftsman_quota::{Meters, Quota, Throttled, Window};
 use raftsman_types::{BrokerId, Caller, MonotonicTime};

@@ -6,13 +6,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::REGISTRY_FAILING;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::MetadataImage;
 use raftsman_records::{BatchError, split_batches};
 use raftsman_rpc::schemas::{Position, ReadReply};
 use raftsman_schemas::registry::{Registry, Skipped, TOPIC};
 use raftsman_types::TopicId;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout};
 
 use super::topic::{Location, locate};
 use super::{RETRY, SchemaService, Unavailable, WAIT_TIMEOUT};
@@ -124,7 +125,7 @@ impl Follower {
             match (location, is_idle) {
                 (Some(location), false) => service.read(location, position, false).await.map(Some),
                 (Some(location), true) => {
-                    tokio::time::sleep(QUIET).await;
+                    sleep(QUIET).await;
                     service.read(location, position, true).await.map(Some)
                 }
                 (None, false) => {
@@ -162,7 +163,7 @@ impl Follower {
             // Move the registry to the blocking task and back, instead of cloning it. Applying records to a clone would
             // copy most of the registry's indexes after every read of `_schemas`.
             let mut replayed = std::mem::take(&mut self.replayed);
-            let replaying = tokio::task::spawn_blocking(move || (replayed.replay(reply.batches), replayed));
+            let replaying = spawn_blocking(move || (replayed.replay(reply.batches), replayed));
             let (result, replayed) = replaying.await.map_err(|error| Unavailable::Unreadable(error.to_string()))?;
             self.replayed = replayed;
             result.map_err(|error| Unavailable::Unreadable(error.to_string()))?;

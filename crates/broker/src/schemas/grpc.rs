@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::timeout;
 use raftsman_net::{join_host_port, root_cause};
 use raftsman_rpc::schemas::schemas_client::SchemasClient;
 use raftsman_rpc::schemas::schemas_server::{Schemas, SchemasServer};
@@ -10,7 +11,6 @@ use raftsman_rpc::schemas::{ChangeReply, ChangeRequest, Position, ReadReply, Rea
 use raftsman_rpc::{Authorized, caller_from_pb, caller_to_pb, id_bytes, id_from_bytes};
 use raftsman_schemas::registry::{MAX_BODY_BYTES, Response};
 use raftsman_types::{BrokerId, Caller, TopicId, TopicIdPartition};
-use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 

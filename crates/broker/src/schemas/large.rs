@@ -3,8 +3,11 @@
 //! The memory allocator keeps up to 64 MiB of freed memory for each thread. A thread pool would retain that much per
 //! thread, even if only one job ran at a time.
 
-use std::sync::{Arc, LazyLock, mpsc};
+use std::sync::Arc;
 
+use raftsman_env::process::PerProcess;
+use raftsman_env::sync::mpsc;
+use raftsman_env::thread;
 use raftsman_net::panics::contain;
 use raftsman_schemas::Schema;
 use raftsman_schemas::registry::{Registry, Version};
@@ -13,10 +16,10 @@ use tokio::sync::oneshot;
 type Job = Box<dyn FnOnce() + Send>;
 
 /// The thread's job queue. The channel is unbounded, but callers limit its length with their own semaphores.
-static QUEUE: LazyLock<mpsc::Sender<Job>> = LazyLock::new(|| {
+static QUEUE: PerProcess<mpsc::Sender<Job>> = PerProcess::new(|| {
     let (queue, jobs) = mpsc::channel::<Job>();
-    let run = move || jobs.into_iter().for_each(|job| _ = contain("work on a large schema or value", job));
-    if let Err(error) = std::thread::Builder::new().name("large-schemas".to_owned()).spawn(run) {
+    let run = move || jobs.iter().for_each(|job| _ = contain("work on a large schema or value", job));
+    if let Err(error) = thread::Builder::new().name("large-schemas".to_owned()).spawn(run) {
         tracing::error!("the thread for large schemas and values cannot be started: {error}");
     }
     queue

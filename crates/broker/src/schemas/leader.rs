@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, timeout, timeout_at};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_replica::{
     Acks, AppendError, AppendOrigin, DataWaiter, FetchError, FetchRead, Isolation, ReplicaManager, ReplicaRole,
@@ -10,7 +11,6 @@ use raftsman_replica::{
 use raftsman_rpc::schemas::{Position, ReadReply};
 use raftsman_schemas::registry::{Decision, Record, Response, TOPIC};
 use raftsman_types::{Caller, ErrorCode, LeaderEpoch, TopicIdPartition, WallTime};
-use tokio::time::{Instant, timeout, timeout_at};
 
 use super::topic::{self, Location};
 use super::{RestRequest, SchemaService, WAIT_TIMEOUT};

@@ -20,14 +20,14 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_net::panics::contain;
-use raftsman_net::runtime::boxed;
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_replica::ReplicaManager;
 use raftsman_schemas::registry::{Registry, Response, Right, Subject, TOPIC, UnfitTopic};
 use raftsman_types::Caller;
-use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 
 pub use rest::RestRequest;
@@ -164,7 +164,7 @@ impl SchemaService {
         });
         let mut progress = self.0.progress.subscribe();
         // Ignore a timeout here. The code below reads the outcome from `progress` in either case.
-        drop(tokio::time::timeout(max_wait, progress.wait_for(|it| it.completed_refresh >= refresh)).await);
+        drop(timeout(max_wait, progress.wait_for(|it| it.completed_refresh >= refresh)).await);
         let progress = progress.borrow();
         match (&progress.failure, &progress.registry) {
             (_, Some(registry)) if progress.completed_refresh >= refresh => Ok(registry.clone()),

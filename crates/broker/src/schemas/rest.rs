@@ -7,11 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::REGISTRY_FAILING;
+use raftsman_env::time::{Instant, sleep, timeout, timeout_at};
 use raftsman_metadata::Resource;
 use raftsman_schemas::registry::{Decision, Record, Registry, Request, Response, Right, TOPIC, decide};
 use raftsman_types::Caller;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::leader::ChangeError;
 use super::permissions::{Permissions, needed};

@@ -7,8 +7,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::sync::blocking_recv;
+use raftsman_env::time::Instant;
 use raftsman_records::RecordView;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
 use raftsman_schemas::registry::{Registry, Revision, Subject};
@@ -255,7 +257,7 @@ impl<'a> FullCheck<'a> {
         };
         let checked = if is_json && is_large_json(&payload) {
             let payload = payload.into_owned();
-            large::run(move || check(&payload)).blocking_recv().unwrap_or(Err(InvalidPayload(large::FAILED.into())))
+            blocking_recv(large::run(move || check(&payload))).unwrap_or(Err(InvalidPayload(large::FAILED.into())))
         } else {
             check(&payload)
         };
@@ -292,7 +294,7 @@ impl<'a> FullCheck<'a> {
         }
         let version = self.registry.find(id, &self.subject(part, strategy, None), |_| true);
         let version = version.ok_or_else(|| self.unregistered(part, strategy, id))?;
-        let prepared = large::prepare(self.registry, version).and_then(|schema| schema.blocking_recv().ok()?);
+        let prepared = large::prepare(self.registry, version).and_then(|schema| blocking_recv(schema)?);
         let schema = prepared.map_or_else(|| self.registry.parse(version), Ok).map_err(|_| Fault::Unparsable(id))?;
         self.parsed[part as usize] = Some((id, schema.clone()));
         Ok(schema)

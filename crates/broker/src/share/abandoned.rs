@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::Abandoned;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::TopicIdPartition;

@@ -2,13 +2,15 @@
 //! reports a group's progress.
 
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_coordinator::share_partition::{
     Census, DeliveryRules, DueRecord, Inspection, OffsetRanges, OldestDueSearch,
 };
 use raftsman_coordinator::share_state::EpochHistory;
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
+use raftsman_env::task::yield_now;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::report_share_progress::ShareProgress;
 use raftsman_replica::{Clock, FetchError, FetchRead, Isolation};
@@ -116,7 +118,7 @@ impl ShareService {
                 Ok(measurement) => drop(self.0.backlogs.lock().insert(key, measurement)),
                 Err(error) => tracing::debug!(group = %key.0, partition = %at, %error, "a backlog is not measured"),
             }
-            tokio::task::coop::consume_budget().await;
+            raftsman_env::task::consume_budget().await;
         }
     }
 
@@ -295,7 +297,7 @@ impl ShareService {
             && let Some(inspection) = self.inspect(at, each_record, from, READ_BYTES, deadline).await?
         {
             search.observe(candidates, &inspection, basis.rules.delay_ms, self.0.shared.replicas.wall_time());
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         Ok(search.end())
     }
@@ -320,7 +322,7 @@ impl ShareService {
                 break;
             };
             census.observe(&inspection, basis.rules, self.0.shared.replicas.wall_time());
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         Ok(true)
     }

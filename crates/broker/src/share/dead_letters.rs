@@ -5,11 +5,12 @@
 //! therefore resume the work: dead letters may be duplicated, but none are lost.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_coordinator::groups::TopicsToCreate;
 use raftsman_coordinator::share_partition::DeadLetters;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::{MetadataImage, StaticSettings, TopicImage};
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -165,7 +166,7 @@ impl DeadLetterTopics {
             None => {
                 let mut images = self.peers.images();
                 let is_known = images.wait_for(|image| image.topic_by_name(name).is_some());
-                let _ = tokio::time::timeout(CREATION_WAIT, is_known).await;
+                let _ = timeout(CREATION_WAIT, is_known).await;
                 Ok(())
             }
         }
@@ -245,7 +246,7 @@ impl Driver {
                 tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
             }
             *self.dead_letter_failure.lock() = is_lasting.then_some(reason);
-            tokio::time::sleep(pause).await;
+            sleep(pause).await;
             pause = BACKOFF.after(pause);
             self.check_for_reset(Duration::ZERO).await;
         }

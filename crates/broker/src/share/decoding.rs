@@ -5,6 +5,8 @@ use std::hash::{DefaultHasher, Hasher};
 
 use bytes::Bytes;
 use raftsman_coordinator::share_partition::{Acquired, BatchRange, DeliveryRules, InspectedRecords, Inspection};
+use raftsman_env::process::PerProcess;
+use raftsman_env::task::spawn_blocking;
 use raftsman_records::{BatchError, Compression, RecordBatch, rewrite_batch};
 use raftsman_types::{ErrorCode, Offset, WallTime};
 use tokio::sync::Semaphore;
@@ -17,7 +19,7 @@ const MAX_INLINE_BYTES: usize = 256 * 1024;
 const COMPRESSION_RATIO: usize = 8;
 
 /// Limits how many threads decode large batches at a time, which also limits the memory used for decoding.
-static DECODERS: Semaphore = Semaphore::const_new(4);
+static DECODERS: PerProcess<Semaphore> = PerProcess::new(|| Semaphore::new(4));
 
 /// Estimates the size of a batch after decompression.
 pub(super) fn decoded_bytes(batch: &RecordBatch) -> usize {
@@ -36,7 +38,7 @@ pub(super) async fn run<T: Send + 'static>(
     }
     let permit = DECODERS.acquire().await;
     let quotas = quotas.clone();
-    let working = tokio::task::spawn_blocking(move || {
+    let working = spawn_blocking(move || {
         let _permit = permit;
         quotas.charge_time_later(work)
     });

@@ -1,19 +1,19 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{
     DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SessionEnd, SharePartition, WaitingSummary,
 };
 use raftsman_coordinator::share_state::{Action, Key, Request};
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::MetadataImage;
-use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_replica::{Clock, DataWaker, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_types::{Counter, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::abandoned::AbandonedRecords;
@@ -149,7 +149,7 @@ impl Driver {
         let key = Key { group: group.detached(), topic: at.topic_id.0, partition: at.partition };
         let read = Request { key: key.clone(), action: Action::Read { leader_epoch: leader_epoch.0 } };
         let stored = shared.states.ask(&read, LOAD_TIMEOUT).await?.ok_or(ErrorCode::UnknownServerError)?;
-        shared.replicas.wait_for_acked_commit(at, tokio::time::Instant::now() + COMMIT_WAIT).await;
+        shared.replicas.wait_for_acked_commit(at, Instant::now() + COMMIT_WAIT).await;
         let log = leader_log(shared, at, leader_epoch, &stored, terms.begins).await?;
         let end = log.common_end.unwrap_or(log.latest);
         let (mut kept, change) = KeptPartition::load(&stored, log, &terms.limits)?;
@@ -284,7 +284,7 @@ impl Driver {
             Progress::Stored(stored) => *stored >= change,
             Progress::Lost(_) => true,
         };
-        match tokio::time::timeout(self.shared.write_timeout, progress.wait_for(is_decided)).await {
+        match timeout(self.shared.write_timeout, progress.wait_for(is_decided)).await {
             Ok(Ok(progress)) => match *progress {
                 Progress::Stored(_) => Ok(()),
                 Progress::Lost(error) => Err(error),

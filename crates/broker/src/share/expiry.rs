@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::DEAD_LETTERS_EXPIRING;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings, TopicImage};
 use raftsman_protocol::redrive::RECORD_SUFFIX;
 use raftsman_settings::group;

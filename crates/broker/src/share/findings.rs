@@ -7,14 +7,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::{NO_WORKERS, QUEUE_BLOCKED, SHARE_SESSIONS_EXHAUSTED, WAITING_LIMIT};
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_coordinator::share_state::{Key, Stored};
+use raftsman_env::runtime::boxed;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataImage, Settings, StaticSettings};
-use raftsman_net::runtime::boxed;
 use raftsman_protocol::Str;
 use raftsman_settings::{TimestampType, group, topic};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition, span};
@@ -72,7 +73,7 @@ impl ShareService {
             return None;
         }
         // Unlike `block_on`, a channel does not panic if the runtime shuts down meanwhile.
-        let (waiting, has_waited) = std::sync::mpsc::channel::<()>();
+        let (waiting, has_waited) = raftsman_env::sync::mpsc::channel::<()>();
         let states = shared.states.clone();
         shared.tokio.spawn(boxed(async move {
             states.wait_until_loaded(MAX_LOAD_WAIT).await;

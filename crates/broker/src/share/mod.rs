@@ -33,15 +33,15 @@ mod waiting;
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_coordinator::share_partition::{AcknowledgedBatch, Limits, SessionEnd};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{Counter, ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
-use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
 
 use crate::config::ShareConfig;

@@ -6,11 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::{JOBS_ABANDONED, JOBS_DIED, JOBS_FAILING, JOBS_FAILING_ON_NODE};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::{BrokerId, Counter, Offset, TopicId, span};

@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
+use raftsman_env::time::Instant;
 
 /// The jobs of one fetch should take the lock duration divided by this.
 const LOCK_DIVISOR: u32 = 3;

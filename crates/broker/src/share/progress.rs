@@ -41,7 +41,7 @@ impl ShareService {
     pub(crate) async fn report_states(&self, own_id: BrokerId, mut all: Vec<(Key, Arc<Stored>)>) {
         let image = self.0.shared.image();
         // A leader that runs out of time must not always skip the same partitions.
-        all.shuffle(&mut rand::rng());
+        all.shuffle(&mut raftsman_env::random::rng());
         let mut by_leader = BTreeMap::<BrokerId, Vec<_>>::new();
         for (key, stored) in all.into_iter().filter(|(_, stored)| stored.start > NOT_BEGUN) {
             let at = TopicIdPartition { topic_id: TopicId(key.topic), partition: key.partition };

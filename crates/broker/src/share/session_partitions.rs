@@ -1,10 +1,10 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::Acls;
 use raftsman_replica::{DataWaiter, DataWaker, ReplicaManager};
 use raftsman_types::TopicIdPartition;
-use tokio::time::Instant;
 
 use super::ShareGroupSettings;
 use super::pace::Pace;
@@ -123,7 +123,7 @@ impl SessionPartitions {
     pub async fn wait(&self, deadline: Instant) {
         let until = self.timers.first().map_or(deadline, |(when, _)| deadline.min(*when));
         // Ignore whether the timeout fired, because the caller does the same after a wake-up as after a timeout.
-        let _ = tokio::time::timeout_at(until, self.waiter.woken()).await;
+        let _ = timeout_at(until, self.waiter.woken()).await;
     }
 
     fn make_due(&mut self, number: u32) {

@@ -1,7 +1,7 @@
 use std::collections::HashMap;
-use std::time::Instant;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, Principal};
 

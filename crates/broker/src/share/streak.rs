@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::table::MIN_FAILING_JOBS;
+use raftsman_env::time::Instant;
 use raftsman_types::Offset;
 
 /// However many brokers share a queue, one of them reports a streak only with this many different jobs.

@@ -3,10 +3,11 @@
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::WaitingSummary;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_protocol::Str;
 use raftsman_types::TopicIdPartition;
 
@@ -125,7 +126,7 @@ impl ShareService {
 pub(super) async fn check_periodically(service: Weak<Inner>) {
     let mut was_exhausted = false;
     loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
+        sleep(CHECK_INTERVAL).await;
         let Some(service) = service.upgrade().map(ShareService) else { return };
         service.check(Instant::now()).await;
         let is_exhausted = service.is_budget_exhausted();

@@ -2,10 +2,11 @@ use std::collections::HashMap;
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResourceType, MetadataImage};
 use raftsman_records::{Compression, decompress};
 use raftsman_settings::{ClientTrait, MetricsSubscription};

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::output::complain;
 use raftsman_tools::signals::EndSignals;

@@ -141,7 +141,7 @@ pub fn run(arguments: &Arguments, log_level: Option<&str>) -> ExitCode {
         }
         run_cluster(arguments).await.map(|()| ExitCode::SUCCESS)
     };
-    match raftsman_net::runtime::run(running) {
+    match raftsman_env::runtime::run(running) {
         Ok(Ok(code)) => code,
         Ok(Err(error)) => fail(&error),
         Err(error) => fail(&format!("cannot start: {error}")),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftsman_client::{Client, Delivery, Producer, ProducerOptions, ProducerRecord};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;

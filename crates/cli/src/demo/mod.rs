@@ -72,7 +72,7 @@ impl Arguments {
 
 /// Plays the demo. To be called on the main thread, outside of any runtime.
 pub fn run(arguments: Arguments) -> ExitCode {
-    let ending = raftsman_net::runtime::run(play(arguments.plan()))
+    let ending = raftsman_env::runtime::run(play(arguments.plan()))
         .unwrap_or_else(|error| Err(format!("cannot start: {error}")));
     match ending {
         Ok(Ending::Good) => ExitCode::SUCCESS,

@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions, NewTopic, Security};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use tokio::task::JoinSet;
 
 use super::kill_choice::{KillKind, choose};

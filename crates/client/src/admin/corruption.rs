@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_protocol::messages::skip_corrupt_records::{SkipCorruptRecordsRequest, SkipCorruptRecordsResponse};
 
 use crate::{Client, ClientError, Lane};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_protocol::messages::resume_deletion::{DescribedSuspension, ResumeDeletionRequest};
 
 use crate::connection::check;

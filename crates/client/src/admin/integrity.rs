@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_protocol::messages::describe_integrity::{DescribeIntegrityRequest, DescribeIntegrityResponse};
 use raftsman_protocol::messages::describe_quarantine::{DescribeQuarantineRequest, DescribeQuarantineResponse};
 use raftsman_protocol::messages::read_quarantine::{ReadQuarantineRequest, ReadQuarantineResponse};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::describe_links::{DescribeLinksRequest, DescribedLink};

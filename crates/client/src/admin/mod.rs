@@ -33,11 +33,11 @@ mod users;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::{Request, Str};
 use raftsman_types::{ErrorCode, TopicPartition};
-use tokio::time::Instant;
 
 use crate::client::UNKNOWN_PARTITION_TIMEOUT;
 use crate::connection::check;

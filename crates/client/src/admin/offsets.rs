@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::{sleep, timeout};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, TopicPartition};
-use tokio::task::JoinSet;
 
 use super::{ByPartition, at, by_topic};
 use crate::connection::check;
@@ -149,12 +150,12 @@ impl Client {
             while !unserved.is_empty() {
                 self.probe_leaders(server, &mut unserved).await;
                 if !unserved.is_empty() {
-                    tokio::time::sleep(self.options().max_retry_backoff).await;
+                    sleep(self.options().max_retry_backoff).await;
                 }
             }
         };
         // On timeout, the remaining partitions are the result.
-        let _ = tokio::time::timeout(max_wait, asking).await;
+        let _ = timeout(max_wait, asking).await;
         unserved
     }
 

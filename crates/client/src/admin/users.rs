@@ -136,7 +136,7 @@ impl Client {
 }
 
 fn upsertion(user: &str, mechanism: ScramMechanism, password: &str, iterations: u32) -> ScramCredentialUpsertion {
-    let salt = new_salt(&mut rand::rng());
+    let salt = new_salt(&mut raftsman_env::random::rng());
     ScramCredentialUpsertion {
         name: Str::copy_from(user),
         mechanism: mechanism as i8,

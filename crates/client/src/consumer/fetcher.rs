@@ -2,13 +2,14 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::random::random;
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::{Instant, sleep_until};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_types::{ErrorCode, TopicPartition};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 use super::options::{ConsumerOptions, StartAt};
 use super::partition::{AssignedPartition, Position};
@@ -104,12 +105,12 @@ impl Fetcher {
     pub async fn poll(&mut self, until: Instant, max_bytes: usize) -> Result<Vec<ConsumerRecord>, ClientError> {
         (self.space, self.options.max_bytes) = (max_bytes, i32::try_from(max_bytes).unwrap_or(i32::MAX));
         // Rotate the partitions, or the first partition's backlog would fill every response.
-        let wake_at = self.send_to_idle_leaders(rand::random::<u32>() as usize).await;
+        let wake_at = self.send_to_idle_leaders(random::<u32>() as usize).await;
         tokio::select! {
             Some(done) = self.in_flight.join_next() => {
                 self.handle_response(done.map_err(|_| ClientError::Closed)?).await
             }
-            () = tokio::time::sleep_until(wake_at.map_or(until, |due| due.min(until))) => Ok(Vec::new()),
+            () = sleep_until(wake_at.map_or(until, |due| due.min(until))) => Ok(Vec::new()),
         }
     }
 
@@ -132,7 +133,7 @@ impl Fetcher {
                     Ok(fetched) => self.handle_response(fetched).await,
                     Err(_) => return,
                 },
-                () = tokio::time::sleep_until(wake_at) => Ok(Vec::new()),
+                () = sleep_until(wake_at) => Ok(Vec::new()),
             };
             let is_end = step.is_err();
             if step.as_ref().is_ok_and(Vec::is_empty) {

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
+use raftsman_env::task::JoinHandle;
 use raftsman_types::TopicPartition;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinHandle;
 
 pub use options::{ConsumerOptions, OffsetReset, StartAt};
 
@@ -41,7 +41,7 @@ impl Consumer {
         let (fetched, records) = mpsc::channel(BATCHES_AHEAD);
         let fetcher = Fetcher::new(client, options);
         let starts = fetcher.starts.subscribe();
-        let task = tokio::spawn(boxed(fetcher.run(to_do, fetched)));
+        let task = raftsman_env::task::spawn(boxed(fetcher.run(to_do, fetched)));
         Consumer { commands, records, starts, task }
     }
 
@@ -76,7 +76,7 @@ impl Consumer {
     /// # Errors
     /// A non-retriable error occurred, such as an offset out of range with [`OffsetReset::Fail`].
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ClientError> {
-        match tokio::time::timeout(timeout, self.records.recv()).await {
+        match raftsman_env::time::timeout(timeout, self.records.recv()).await {
             Ok(Some(records)) => records,
             Ok(None) => Err(ClientError::Closed),
             Err(_) => Ok(Vec::new()),

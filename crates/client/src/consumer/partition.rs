@@ -1,5 +1,5 @@
+use raftsman_env::time::Instant;
 use raftsman_types::TopicPartition;
-use tokio::time::Instant;
 
 use super::options::StartAt;
 use crate::record::now_ms;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::random::random;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 use raftsman_types::{ErrorCode, TopicPartition, Uuid};
@@ -46,7 +47,7 @@ impl Membership {
     /// Sends a heartbeat. Returns whether the owned partitions equal the target assignment.
     pub(super) async fn send_consumer_heartbeat(&mut self, topics: &[Arc<str>]) -> Result<bool, ClientError> {
         if self.member_id.is_empty() {
-            self.member_id = Uuid::from_random(rand::random()).to_string();
+            self.member_id = Uuid::from_random(random()).to_string();
         }
         let epoch = self.generation_id.max(JOINING);
         if epoch == JOINING {

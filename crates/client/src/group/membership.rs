@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::consumer_protocol::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, TopicPartition as TopicPartitions,
 };
@@ -12,7 +13,6 @@ use raftsman_protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use raftsman_protocol::{DecodeError, EncodeError, Message, Reader, Str, Writer};
 use raftsman_types::{ErrorCode, TopicPartition, Uuid};
-use tokio::time::Instant;
 
 use super::options::{GroupOptions, GroupProtocol};
 use crate::connection::check;

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_types::{ErrorCode, TopicPartition};
-use tokio::time::Instant;
 
 pub use options::{GroupOptions, GroupProtocol};
 

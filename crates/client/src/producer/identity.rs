@@ -23,14 +23,14 @@ pub(crate) struct Identity {
 #[derive(Debug, Clone)]
 pub(crate) struct TransactionalIdentity {
     pub transactional_id: Str,
-    current: Arc<std::sync::Mutex<(Identity, bool)>>,
+    current: Arc<raftsman_env::sync::Mutex<(Identity, bool)>>,
 }
 
 impl TransactionalIdentity {
     /// An identity without a producer id yet.
     pub fn new(transactional_id: &str) -> TransactionalIdentity {
         let none = Identity { id: ProducerId::NONE, epoch: ProducerEpoch::NONE };
-        let current = Arc::new(std::sync::Mutex::new((none, false)));
+        let current = Arc::new(raftsman_env::sync::Mutex::new((none, false)));
         TransactionalIdentity { transactional_id: Str::copy_from(transactional_id), current }
     }
 
@@ -48,8 +48,8 @@ impl TransactionalIdentity {
         *self.lock() = (identity, has_epochs);
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, (Identity, bool)> {
-        self.current.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    fn lock(&self) -> raftsman_env::sync::MutexGuard<'_, (Identity, bool)> {
+        self.current.lock()
     }
 }
 

@@ -11,10 +11,10 @@ mod sender;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::Instant;
 use tokio::sync::{Mutex, mpsc, oneshot};
-use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 pub use delivery::{Acked, Delivery};
 pub(crate) use identity::{Identity, TransactionalIdentity};

@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
 };
@@ -9,7 +10,6 @@ use raftsman_protocol::{Records, Str};
 use raftsman_records::BatchBuilder;
 use raftsman_types::{ErrorCode, LeaderEpoch};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::Instant;
 
 use super::identity::{Identity, IdentitySource, TransactionalIdentity};
 use super::options::{Acks, ProducerOptions};
@@ -159,7 +159,7 @@ impl PartitionSender {
             let next = match self.queued.try_recv() {
                 Ok(next) => next,
                 Err(_) if self.options.linger.is_zero() => break,
-                Err(_) => match tokio::time::timeout_at(full_at, self.queued.recv()).await {
+                Err(_) => match timeout_at(full_at, self.queued.recv()).await {
                     Ok(Some(next)) => next,
                     Ok(None) | Err(_) => break,
                 },

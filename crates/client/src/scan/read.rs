@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, sleep};
 use raftsman_types::TopicPartition;
-use tokio::time::{Instant, sleep};
 
 use crate::{Client, ClientError, ConsumerRecord, ReadRecords, ReadRequest};
 

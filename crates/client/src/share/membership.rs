@@ -2,11 +2,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::random::random;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 pub(super) use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest as Heartbeat;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
-use tokio::time::Instant;
 
 use crate::ClientError;
 use crate::connection::check;
@@ -33,7 +34,7 @@ pub(super) struct Membership {
 
 impl Membership {
     pub fn new(now: Instant) -> Membership {
-        let id = Uuid::from_random(rand::random()).to_string();
+        let id = Uuid::from_random(random()).to_string();
         Membership {
             id,
             epoch: JOINING,

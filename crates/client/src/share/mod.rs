@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_net::runtime::{BoxFuture, boxed};
+use raftsman_env::runtime::{BoxFuture, boxed};
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::{Instant, sleep_until, timeout_at};
 use raftsman_protocol::messages::share_acknowledge::ShareAcknowledgeResponse;
 use raftsman_protocol::messages::share_fetch::ShareFetchResponse;
 use raftsman_protocol::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use raftsman_types::{TopicId, TopicIdPartition, TopicPartition};
-use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 pub use acknowledgements::Acknowledgement;
 use membership::Membership;
@@ -141,7 +141,7 @@ impl ShareConsumer {
                 let wake = self.send_requests(Instant::now()).min(deadline);
                 let response = tokio::select! {
                     Some(response) = self.requests.join_next() => response.ok(),
-                    () = tokio::time::sleep_until(wake) => None,
+                    () = sleep_until(wake) => None,
                 };
                 let records = match response {
                     Some(response) => self.take(response)?,
@@ -196,7 +196,7 @@ impl ShareConsumer {
         }
         let mut next = Instant::now();
         while let Some(request) = self.membership.leave(&self.options.group_id).filter(|_| next < deadline) {
-            tokio::time::sleep_until(next).await;
+            sleep_until(next).await;
             self.spawn_heartbeat(request);
             self.finish_requests(deadline).await;
             next = Instant::now() + self.client.options().max_retry_backoff;
@@ -213,7 +213,7 @@ impl ShareConsumer {
     }
 
     async fn finish_requests(&mut self, deadline: Instant) {
-        while let Ok(Some(response)) = tokio::time::timeout_at(deadline, self.requests.join_next()).await {
+        while let Ok(Some(response)) = timeout_at(deadline, self.requests.join_next()).await {
             if let Ok(response) = response
                 && let Err(error) = self.take(response)
             {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::share_fetch::{AcquiredRecords, PartitionData, ShareFetchResponse};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition};
-use tokio::time::Instant;
 
 use super::acknowledgements::Acknowledgements;
 use super::{AcquiringSession, FinishedRequest, ShareConsumer, ShareRecord, name_of};

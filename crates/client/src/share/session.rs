@@ -1,12 +1,12 @@
 use std::collections::BTreeSet;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch, ShareAcknowledgeRequest,
 };
 use raftsman_protocol::messages::share_fetch::{self, FetchPartition, FetchTopic, ForgottenTopic, ShareFetchRequest};
 use raftsman_types::{TopicId, TopicIdPartition};
-use tokio::time::Instant;
 
 use super::ShareOptions;
 use super::acknowledgements::{Acknowledgement, Acknowledgements};

@@ -65,9 +65,9 @@ impl FakeBroker {
         let address = listener.local_addr().unwrap();
         let state = Arc::new(Mutex::new(State { script: script.into(), ..State::default() }));
         let shared = state.clone();
-        tokio::spawn(async move {
+        raftsman_env::task::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(serve(stream, address, shared.clone()));
+                raftsman_env::task::spawn(serve(stream, address, shared.clone()));
             }
         });
         FakeBroker { address, state }

@@ -1,13 +1,12 @@
 //! The Raft quorum, which replicates the metadata log between controllers. Only this module uses openraft and sled.
 //!
-//! Each submodule depends only on those listed before it: `env` (clock, tasks and connections), `types`, `kv` (the
+//! Each submodule depends only on those listed before it: `types`, `kv` (the
 //! key-value store), `storage` (log, snapshots and state machine), `network` (messages to other controllers), `node` (the
 //! running Raft node), `verification` (outdated or copied logs), `election` (fast failover and handover), `membership`
 //! (voters and learners), `quorum` (all parts together), `service` (messages from other controllers).
 //! `simulation` runs them all under a seed.
 
 mod election;
-mod env;
 pub(crate) mod hostile;
 mod kv;
 mod membership;
@@ -21,8 +20,9 @@ mod storage;
 mod types;
 mod verification;
 
-pub(crate) use env::{Dial, dial};
+pub use kv::MemoryStore;
 pub use membership::reform::RunningController;
+pub(crate) use network::connections::{Dial, dial};
 pub(crate) use node::description::wait_for_leader;
 pub use node::measures::RaftMeasures;
 pub(crate) use node::{Proposal, QuorumState};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use raftsman_env::runtime::{BoxFuture, boxed};
 use raftsman_metadata::{Authorizer, ScramUsers};
-use raftsman_net::runtime::{BoxFuture, boxed};
 
 use super::election::Election;
 use super::membership::Members;

@@ -3,7 +3,8 @@ use std::sync::Arc;
 
 use futures::Stream;
 use openraft::raft::{AppendError, TransferLeaderRequest};
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::system_time;
 use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
@@ -73,7 +74,7 @@ impl RaftService {
             node: Some(node_to_pb(quorum.node.address_book.own())),
             pristine,
             log: Some(quorum.verification.log_report(committed).map_err(|e| Status::unavailable(e.to_string()))?),
-            wall_time_ms: Some(raftsman_types::WallTime::from(std::time::SystemTime::now()).0),
+            wall_time_ms: Some(raftsman_types::WallTime::from(system_time()).0),
             cluster_id: binding.as_ref().map(|b| b.cluster_id.to_string()).unwrap_or_default(),
             promised_to: binding.and_then(|b| b.promised_to),
             leader,

@@ -4,13 +4,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::{Handle, boxed};
 use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
 use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
 use raftsman_types::{BrokerId, Caller, ErrorCode};
-use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -60,7 +59,7 @@ impl ControllerService {
         if self.inputs.try_send(Input::BrokerPositions(response)).is_err() {
             return Vec::new();
         }
-        let positions = tokio::time::timeout(REQUEST_TIMEOUT, positions).await;
+        let positions = raftsman_env::time::timeout(REQUEST_TIMEOUT, positions).await;
         let positions = positions.ok().and_then(Result::ok).unwrap_or_default();
         let position = |position: BrokerPosition| pb::BrokerPosition {
             broker_id: position.broker.0,
@@ -112,7 +111,7 @@ impl ControllerService {
             }
             mpsc::error::TrySendError::Closed(_) => reply::not_active(None),
         })?;
-        match tokio::time::timeout(limit, receiver).await {
+        match raftsman_env::time::timeout(limit, receiver).await {
             Ok(Ok(Ok(decided))) => Ok(decided),
             Ok(Ok(Err(reason))) => Err(reply::not_decided(reason, self.leader_address().as_deref())),
             Ok(Err(_)) => Err(Status::aborted("the controller stopped before it responded")),

@@ -1,18 +1,18 @@
 use std::collections::{BTreeMap, HashMap};
 use std::future::pending;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, sleep_until, system_time};
 use raftsman_metadata::BudgetForecast;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage, NodeLimits};
-use raftsman_net::runtime::boxed;
 use raftsman_rpc::controller::{BrokerHeartbeatReply, CheckDeletionReply, CheckDeletionRequest};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, sleep_until};
 
 use super::deletion::DeletionMonitor;
 use super::load_figures::LoadSurvey;
@@ -160,7 +160,7 @@ impl Driver {
     }
 
     fn clocks(&self) -> (MonotonicTime, WallTime) {
-        (self.now(), SystemTime::now().into())
+        (self.now(), system_time().into())
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -174,7 +174,7 @@ impl Driver {
             return;
         }
         self.config.cluster_id = binding.cluster_id;
-        self.actor = Some(Actor::new(self.config.clone(), StdRng::from_rng(&mut rand::rng())));
+        self.actor = Some(Actor::new(self.config.clone(), StdRng::from_rng(&mut raftsman_env::random::rng())));
         self.leads_in_term = None;
         self.advance();
     }
@@ -367,7 +367,7 @@ impl Driver {
     fn propose(&self, proposal: ProposalId, entry: MetadataEntry) {
         let quorum = self.quorum.clone();
         let done = self.done.clone();
-        tokio::spawn(boxed(async move {
+        raftsman_env::task::spawn(boxed(async move {
             let outcome = match quorum.node.propose(&entry).await {
                 Proposal::Applied { outcome: EntryOutcome::Applied, version } => ProposalOutcome::Applied { version },
                 Proposal::Applied { outcome: EntryOutcome::Stale, .. } => ProposalOutcome::Stale,
@@ -383,7 +383,7 @@ impl Driver {
         let timeout = probe_timeout(self.config.session_timeout);
         let quorum = self.quorum.clone();
         let done = self.done.clone();
-        tokio::spawn(boxed(async move {
+        raftsman_env::task::spawn(boxed(async move {
             // Allow for network latency in the probe's timeout. The latency to the other controllers serves as an
             // estimate of the latency to the broker.
             let result = match dial(&host, port, quorum.node.timeouts.extend(timeout)).await {
@@ -401,7 +401,7 @@ impl Driver {
         let done = self.done.clone();
         self.workers.background.spawn(boxed(async move {
             let figures = loads.figures(&image).await;
-            let planned = tokio::task::spawn_blocking(move || propose_moves(&image, &figures)).await;
+            let planned = spawn_blocking(move || propose_moves(&image, &figures)).await;
             let moves = planned.unwrap_or_else(|error| {
                 tracing::error!("the balancer made no plan: {error}");
                 Vec::new()

@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, timeout};
 use raftsman_net::ControllerLimiter;
 use raftsman_net::tick::sleep_until_tick;
-use tokio::time::{Instant, timeout};
 
 use crate::raft::Quorum;
 

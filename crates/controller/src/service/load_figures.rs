@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use parking_lot::Mutex;
 use raftsman_balancer::{MAX_BYTES, Space};
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::yield_now;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
-use tokio::time::{Instant, timeout};
 
 use crate::decide::LoadFigures;
 
@@ -77,7 +78,7 @@ impl LoadSurvey {
             add(&mut figures, image, broker, &response);
             // Yield after each broker's response, so that this loop does not delay the streams that send metadata to
             // the brokers. They run on the same thread.
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         *self.failure.0.lock() = failure;
         let figures = Arc::new(figures);

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, sleep};
 use raftsman_rpc::controller::BrokerPosition;
 use raftsman_types::BrokerId;
-use tokio::time::{Instant, sleep};
 
 use crate::decide::NodeSurvey;
 use crate::raft::Quorum;

@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::runtime::Handle;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, MetadataImage, Operation, Resource};
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
 use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
@@ -12,7 +13,6 @@ use raftsman_rpc::METHODS;
 use raftsman_rpc::controller::ForwardRequest;
 use raftsman_types::{BrokerId, Caller, DirectoryId, ErrorCode, Principal, Uuid};
 use tempfile::TempDir;
-use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tonic::body::Body;
 use tonic::codegen::{Service, http};

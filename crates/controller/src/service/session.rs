@@ -1,7 +1,7 @@
 use std::pin::Pin;
 
 use futures::{Stream, StreamExt, stream};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_rpc::{RepeatedPeers, controller as pb};
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
@@ -28,7 +28,7 @@ pub(super) async fn open(
     let (replies, responses) = mpsc::channel(MAX_QUEUED_REPLIES);
     let (open, closed) = oneshot::channel();
     inputs.send(Input::StreamOpened { stream, replies, open }).await.map_err(|_| reply::not_active(None))?;
-    tokio::spawn(boxed(async move {
+    raftsman_env::task::spawn(boxed(async move {
         tokio::select! {
             () = forward_heartbeats(stream, heartbeats, &inputs) => {}
             // The driver has closed the stream.

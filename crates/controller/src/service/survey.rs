@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_net::overload::{extend, slowdown};
 use raftsman_net::tick::sleep_until_tick;
 use tokio::sync::{mpsc, watch};
-use tokio::time::Instant;
 
 use super::driver::Input;
 use crate::heartbeat::misses_brokers;

@@ -2,6 +2,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::task::yield_now;
+use raftsman_env::time::{sleep, timeout};
 use raftsman_metadata::{Ancestry, MetadataPosition};
 use raftsman_rpc::controller as pb;
 use tokio::sync::{mpsc, watch};
@@ -63,7 +65,7 @@ async fn check_history(quorum: &Quorum, position: MetadataPosition) -> Result<()
     let mut versions = quorum.node.feed().watch_version();
     let caught_up = async { while ancestry() == Ancestry::Ahead && versions.changed().await.is_ok() {} };
     // Wait for this controller to reach the watcher's position. On a timeout, the checks below decide.
-    let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
+    let _ = timeout(CATCH_UP_TIMEOUT, caught_up).await;
     if ancestry() != Ancestry::Contained && !quorum.node.confirm_leadership().await {
         return Err(reply::not_active(quorum.node.state().leader_address.as_deref()));
     }
@@ -101,10 +103,10 @@ async fn encode(snapshot: Arc<SharedSnapshot>) -> Vec<Bytes> {
     for part in snapshot_parts(&snapshot.image) {
         parts.push(part.to_bytes());
         // The other watchers' streams run on this thread.
-        tokio::task::yield_now().await;
+        yield_now().await;
     }
-    tokio::spawn(async move {
-        tokio::time::sleep(SNAPSHOT_RETENTION).await;
+    raftsman_env::task::spawn(async move {
+        sleep(SNAPSHOT_RETENTION).await;
         drop(snapshot);
     });
     parts

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use raftsman_env::time::sleep;
 use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage, Resource, features};
 use raftsman_net::join_host_port;
 use raftsman_types::{BrokerId, Principal};
@@ -32,7 +33,7 @@ const DRAWN: usize = 240;
 pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     if let Some(seen) = query.number("seen")? {
         console.feed.wait_for_news(seen, WAIT_TIMEOUT).await;
-        tokio::time::sleep(GATHERING).await;
+        sleep(GATHERING).await;
     }
     // Read before the image, so that a change in between is only sent twice.
     let seen = console.feed.changes();

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_client::{Client, LogDirDescription};
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::Instant;
 use raftsman_types::TopicPartition;
 use tokio::sync::Mutex;
-use tokio::task::JoinSet;
 
 /// How old a response may be.
 const FRESH: Duration = Duration::from_secs(3);

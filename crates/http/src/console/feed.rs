@@ -1,10 +1,11 @@
 //! The latest events, and a signal for pages that wait for the next one.
 
 use std::collections::VecDeque;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{system_time, timeout};
 use raftsman_replica::ReplicaManager;
 use raftsman_types::WallTime;
 use serde::Serialize;
@@ -95,12 +96,12 @@ impl Feed {
     pub async fn wait_for_news(&self, seen: u64, at_most: Duration) {
         let mut changes = self.changes.subscribe();
         // The page also gets a response after a timeout.
-        let _ = tokio::time::timeout(at_most, changes.wait_for(|changes| *changes != seen)).await;
+        let _ = timeout(at_most, changes.wait_for(|changes| *changes != seen)).await;
     }
 }
 
 pub(super) fn now_ms() -> i64 {
-    WallTime::from(SystemTime::now()).0
+    WallTime::from(system_time()).0
 }
 
 #[cfg(test)]

@@ -46,6 +46,7 @@ use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::peers::Consoles;
 use raftsman_client::{ClientOptions, Security};
 use raftsman_config::SingleSignOn;
+use raftsman_env::task::yield_now;
 use raftsman_metadata::{Authorizer, Operation, Resource, StaticSettings};
 use raftsman_net::panics::contain_future;
 use raftsman_replica::ReplicaManager;
@@ -183,7 +184,7 @@ impl Parts {
     pub(crate) async fn follow_changes(&self) {
         let follow = || self.feed.follow(&self.broker_status, &self.metadata, &self.replicas);
         while contain_future("an event of the console", follow()).await.is_err() {
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
     }
 }

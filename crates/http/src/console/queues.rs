@@ -1,6 +1,6 @@
 //! Job queues: their numbers, their failed jobs, and redrives. The numbers are those of `raftsman queues --json`.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use raftsman_client::dead_letter::Origin;
 use raftsman_client::scan::{Cursor, Direction, ScanOptions};
 use raftsman_client::{Client, ConsumerRecord};
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResourceType, Operation, Resource, features};
 use raftsman_protocol::redrive::RECORD_SUFFIX;
 use raftsman_queues::{DeadLetters, Queue, Redrive, RedriveOptions, Selection, Status};
@@ -167,7 +168,7 @@ async fn spawn_redrive(
     let without_transactions = (!is_upgraded).then(|| "a broker has not been upgraded yet".to_owned());
     let options = RedriveOptions { selection, without_transactions, ..RedriveOptions::default() };
     let failed = |_| Failure::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping: continue on another one");
-    tokio::spawn(run_redrive(user.client.clone(), queue, options)).await.map_err(failed)?
+    raftsman_env::task::spawn(run_redrive(user.client.clone(), queue, options)).await.map_err(failed)?
 }
 
 async fn run_redrive(client: Client, queue: Queue, options: RedriveOptions) -> HandlerResult {

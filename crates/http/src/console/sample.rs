@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use raftsman_broker::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use raftsman_client::{ClientOptions, Security};
+use raftsman_env::runtime::Handle;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{
@@ -16,7 +17,6 @@ use raftsman_metadata::{
 use raftsman_net::SaslServer;
 use raftsman_replica::{ReplicaConfig, ReplicaManager};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, TopicId, Uuid};
-use tokio::runtime::Handle;
 
 use super::{Clients, Feed, Logins, Parts, Shared};
 use crate::passwords::Passwords;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use parking_lot::Mutex;
 use raftsman_broker::api::console_client_id;
 use raftsman_client::{Client, ClientError, ClientOptions};
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, Operation, Resource};
 use raftsman_types::Caller;
 

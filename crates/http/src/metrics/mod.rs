@@ -37,6 +37,8 @@ use raftsman_broker::api::BrokerState;
 use raftsman_conditions::NodeConditions;
 use raftsman_conditions::table::DISK_HUNG;
 use raftsman_controller::ControllerMetrics;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::timeout;
 use raftsman_net::panics::{contain, contained};
 use raftsman_net::{NetworkMetrics, ServerTls};
 use tokio::sync::Semaphore;
@@ -83,8 +85,7 @@ pub(crate) async fn text(
     rejections: u64,
 ) -> Option<Body> {
     let lag = async { Some(raftsman_broker::lag::of_groups(node.broker.as_ref()?).await) };
-    let groups =
-        async { tokio::time::timeout(GROUPS_TIMEOUT, node.broker.as_ref()?.coordinator.count_groups()).await.ok() };
+    let groups = async { timeout(GROUPS_TIMEOUT, node.broker.as_ref()?.coordinator.count_groups()).await.ok() };
     let controller = async {
         match &node.controller {
             Some(controller) => controller.measure().await,
@@ -167,7 +168,7 @@ async fn despite_hung_disk(pieces: impl FnOnce() -> Pieces + Send + 'static) -> 
         })
         .await
     };
-    tokio::time::timeout(HUNG_DISK_TIMEOUT, writing).await.ok()?
+    timeout(HUNG_DISK_TIMEOUT, writing).await.ok()?
 }
 
 fn body(first: String, rest: Pieces) -> Body {
@@ -186,7 +187,7 @@ async fn next_piece(pieces: impl FnOnce() -> Pieces + Send + 'static) -> Option<
         let mut pieces = pieces();
         (pieces.next_piece(), pieces)
     };
-    tokio::task::spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
+    spawn_blocking(|| contain("a request for metrics", write)).await.ok()?.ok()
 }
 
 #[cfg(test)]

@@ -3,7 +3,9 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use raftsman_env::time::Instant;
 
 /// Wrong passwords that an address may try at once.
 const BURST: u32 = 5;

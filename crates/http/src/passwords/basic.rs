@@ -10,12 +10,12 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::MetadataCache;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_types::{Caller, Principal};
 use subtle::ConstantTimeEq;
-use tokio::time::Instant;
 
 use super::{Credential, Passwords, Rejection, credential_of};
 use crate::bearer::BearerTokens;

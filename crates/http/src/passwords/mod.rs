@@ -5,12 +5,13 @@ mod attempts;
 mod basic;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
-use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
@@ -85,7 +86,7 @@ impl Passwords {
     pub async fn wait_for_users(&self) {
         if let Some(knows_users) = self.knows_users.clone() {
             // `check` reports it if the users are still unknown.
-            let _ = tokio::time::timeout(USERS_TIMEOUT, knows_users).await;
+            let _ = timeout(USERS_TIMEOUT, knows_users).await;
         }
     }
 

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use futures::StreamExt;
 use raftsman_broker::api::proxy_client_id;
 use raftsman_client::{Client, ClientOptions};
+use raftsman_env::time::{Instant, sleep_until, timeout, timeout_at};
 use raftsman_metadata::{Operation, Resource, TopicImage};
 use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::headers::header;
 use super::media::{MediaType, format_of_body};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Figures {

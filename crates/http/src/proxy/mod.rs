@@ -29,6 +29,7 @@ use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
 use raftsman_config::ProxyOptions;
+use raftsman_env::time::sleep;
 
 use self::consume::Instances;
 pub use self::metrics::ProxyMetrics;
@@ -76,7 +77,7 @@ impl Proxy {
     /// Closes the connections of users who have left. It never returns.
     pub async fn expire_users(&self) {
         loop {
-            tokio::time::sleep(Duration::from_secs(60)).await;
+            sleep(Duration::from_secs(60)).await;
             self.users.expire();
         }
     }

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
 use raftsman_client::{Client, Producer, ProducerOptions};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
-use tokio::time::{Instant, timeout};
 
 use super::response::Failure;
 use crate::memory::PROXY_REQUESTS;

@@ -14,10 +14,10 @@ use bytes::Bytes;
 use futures::StreamExt;
 use raftsman_broker::api::BrokerState;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
+use raftsman_env::time::timeout;
 use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
 use raftsman_types::Caller;
 use tokio::sync::SemaphorePermit;
-use tokio::time::timeout;
 
 use crate::console::guard::{host_name, is_local};
 use crate::passwords::ApiAuthenticator;

@@ -7,8 +7,8 @@ use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::Response;
+use raftsman_env::time::timeout;
 use tokio::sync::Semaphore;
-use tokio::time::timeout;
 
 use crate::console::produce::BODY_BYTES;
 use crate::console::response::Failure;

@@ -12,9 +12,9 @@ mod watch;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_config::join_host_port;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{LinkSettings, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};

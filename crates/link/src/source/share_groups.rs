@@ -7,13 +7,13 @@
 use std::time::Duration;
 
 use raftsman_client::{Lane, OffsetAt};
+use raftsman_env::time::timeout;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::messages::read_share_group_state::{
     PartitionData, PartitionResult, ReadShareGroupStateRequest, ReadStateData,
 };
 use raftsman_types::{ErrorCode, Offset, TopicPartition};
-use tokio::time::timeout;
 
 use super::{Source, SourceGroup, SourceOffset};
 use crate::error::SourceError;

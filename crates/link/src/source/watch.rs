@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use raftsman_client::OffsetAt;
+use raftsman_env::time::timeout;
 use raftsman_protocol::messages::alter_link::SourceTopic;
 use raftsman_protocol::messages::describe_links::DescribedLink;
 use raftsman_types::{ErrorCode, TopicPartition};
@@ -22,7 +23,7 @@ impl Source {
             let name = std::sync::Arc::<str>::from(&*topic.name);
             partitions.extend((0..topic.partitions).map(|partition| TopicPartition { topic: name.clone(), partition }));
         }
-        let listed = tokio::time::timeout(LIST_OFFSETS_TIMEOUT, self.client.list_offsets(partitions, OffsetAt::Latest));
+        let listed = timeout(LIST_OFFSETS_TIMEOUT, self.client.list_offsets(partitions, OffsetAt::Latest));
         let mut ends = SourceEnds::new();
         for (at, listed) in listed.await.unwrap_or_default() {
             let end = listed.map_err(SourceError::Request).and_then(|it| it.ok_or(SourceError::MissingEndOffset));

@@ -1,8 +1,8 @@
 //! The checkpoint files that the logs of a directory share.
 
 use std::collections::BTreeMap;
-use std::sync::{MutexGuard, PoisonError};
 
+use raftsman_env::sync::MutexGuard;
 use raftsman_types::{Offset, TopicPartition};
 
 use super::offset_file::{OffsetFile, Offsets};
@@ -79,7 +79,7 @@ impl LogDirectory {
     /// Merges each `*.changes` file into its checkpoint file, and rewrites checkpoint files that are missing or
     /// corrupt. Does nothing before this process's first checkpoint.
     pub fn consolidate_checkpoints(&self) -> Result<(), DirectoryError> {
-        let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut files = self.checkpoints.lock();
         Ok(files.iter_mut().try_for_each(|file| file.consolidate(&*self.fs))?)
     }
 
@@ -147,7 +147,7 @@ impl LogDirectory {
 
     /// Locks the checkpoint files for a change. The first call reads them from disk.
     fn offset_files(&self) -> Result<MutexGuard<'_, Vec<OffsetFile>>, DirectoryError> {
-        let mut files = self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut files = self.checkpoints.lock();
         for name in &NAMES[files.len()..] {
             files.push(OffsetFile::read(&*self.fs, self.path.join(name))?);
         }

@@ -25,8 +25,10 @@ pub use survey::{ConversionForecast, SurveyedReplica, is_in_use, survey, visit_r
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, PoisonError};
+
+use raftsman_env::sync::Mutex;
 
 use crate::atomic_file::parent;
 use crate::error::{IoContext, LogError, StorageError};
@@ -129,14 +131,14 @@ impl LogDirectory {
         let reopened = LogDirectory::with_lock(fs, self.path.clone(), Arc::clone(&self.lock))?;
         // Only the old handles reliably report a write-back that failed during the pause.
         for volume in &self.volumes {
-            let volume = volume.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let volume = volume.lock().take();
             match volume.map_or(Ok(()), |volume| volume.sync_directly()) {
                 Err(error) if error.kind() == ErrorKind::Unsupported => {}
                 synced => synced.sync_context(&self.path)?,
             }
         }
         self.journal.abandon(reject("the journal was abandoned"));
-        self.checkpoints.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.checkpoints.lock().clear();
         Ok(reopened)
     }
 

@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::{TopicIdPartition, TopicPartition};
 
 use super::syncing::in_parallel;
@@ -129,9 +129,9 @@ impl LogDirectory {
                     }
                     written => written,
                 };
-                outcomes.lock().unwrap_or_else(PoisonError::into_inner).push(written);
+                outcomes.lock().push(written);
             });
-            outcomes.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().sum::<Result<u64, _>>()
+            outcomes.into_inner().into_iter().sum::<Result<u64, _>>()
         };
         let bytes = write_all(1, false)?;
         if bytes > 0 && !self.sync_volume() {

@@ -1,9 +1,9 @@
 //! Runs fsync for many logs together.
 
 use std::io::{self, ErrorKind};
-use std::sync::PoisonError;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+
+use raftsman_env::thread;
 
 use super::LogDirectory;
 use crate::flush::FlushTicket;
@@ -22,7 +22,7 @@ impl LogDirectory {
     /// volume, so a later volume sync would wrongly report the affected file as durable.
     pub fn sync_volume(&self) -> bool {
         let [first, second] = &self.volumes;
-        let volume = first.try_lock().unwrap_or_else(|_| second.lock().unwrap_or_else(PoisonError::into_inner));
+        let volume = first.try_lock().unwrap_or_else(|| second.lock());
         let Some(volume) = volume.as_ref().filter(|_| !self.has_volume_failed.load(Ordering::Acquire)) else {
             return false;
         };

@@ -1,10 +1,12 @@
 use std::collections::HashMap;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::thread::{self, ThreadId};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use raftsman_env::sync::Mutex;
+use raftsman_env::sync::mpsc::{RecvTimeoutError, Sender, channel, sync_channel};
+use raftsman_env::thread::{self, ThreadId};
 
 use crate::error::{is_out_of_files, is_out_of_space};
 
@@ -61,14 +63,10 @@ impl Drop for PendingCall {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn start_thread() -> io::Result<Sender<Job>> {
     let (sender, jobs) = channel::<Job>();
     let builder = thread::Builder::new().name("disk-io".to_owned()).stack_size(256 << 10);
-    builder.spawn(move || jobs.into_iter().for_each(|job| job()))?;
+    builder.spawn(move || jobs.iter().for_each(|job| job()))?;
     Ok(sender)
 }
 
@@ -81,7 +79,7 @@ impl IoThreads {
     /// Gives up on a hung disk: all pending and future calls fail. A system call in progress may still take effect.
     pub fn abandon(&self) {
         self.is_abandoned.store(true, Ordering::SeqCst);
-        lock(&self.idle).clear();
+        self.idle.lock().clear();
     }
 
     /// Whether these threads are abandoned and all their calls have returned, so that they never change the disk again.
@@ -96,7 +94,7 @@ impl IoThreads {
 
     /// Returns the longest wait among the pending calls. Calls that can be slow on a healthy disk are not counted.
     pub fn longest_wait(&self) -> Duration {
-        lock(&self.waits).values().max().copied().unwrap_or_default()
+        self.waits.lock().values().max().copied().unwrap_or_default()
     }
 
     fn check_not_abandoned(&self) -> io::Result<()> {
@@ -150,7 +148,7 @@ impl IoThreads {
         let (sender, outcomes) = sync_channel(1);
         // The send fails if the caller has stopped waiting, which is harmless.
         worker.send(Box::new(move || drop(sender.send(call())))).map_err(|_| ended())?;
-        let caller = thread::current().id();
+        let caller = ThreadId::current();
         let outcome = loop {
             match outcomes.recv_timeout(CHECK_INTERVAL) {
                 Ok(outcome) => {
@@ -164,10 +162,10 @@ impl IoThreads {
                 break Err(error);
             }
             if latency == Latency::Short {
-                *lock(&self.waits).entry(caller).or_default() += CHECK_INTERVAL;
+                *self.waits.lock().entry(caller).or_default() += CHECK_INTERVAL;
             }
         };
-        lock(&self.waits).remove(&caller);
+        self.waits.lock().remove(&caller);
         outcome
     }
 
@@ -177,12 +175,12 @@ impl IoThreads {
         if !self.is_enabled.load(Ordering::Acquire) {
             return None;
         }
-        let idle = lock(&self.idle).pop();
+        let idle = self.idle.lock().pop();
         idle.or_else(|| start_thread().ok())
     }
 
     fn return_thread(&self, worker: Sender<Job>) {
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         if idle.len() < MAX_IDLE_THREADS && self.check_not_abandoned().is_ok() {
             idle.push(worker);
         }

@@ -3,9 +3,10 @@
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::WallTime;
 
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Volume, VolumeSpace, read_full_at};
@@ -51,7 +52,7 @@ impl ListedFs {
     }
 
     fn read_whole(&self, path: &Path, index: usize) -> io::Result<Arc<dyn File>> {
-        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = self.cached.lock();
         if let Some((_, file)) = cached.iter().find(|(known, _)| *known == index) {
             return Ok(Arc::clone(file));
         }

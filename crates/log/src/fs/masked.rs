@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::WallTime;
 
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenFiles, OpenMode, Volume, VolumeSpace, read_full_at};
@@ -18,10 +19,6 @@ const MASK: u8 = 0xff;
 
 /// The positions of a file's unreadable blocks. A block is not read again, because a failing read can take seconds.
 type BadBlocks = Arc<Mutex<BTreeSet<u64>>>;
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 fn rejection() -> io::Error {
     unreadable(io::Error::other("the disk cannot read some of the log's batches"))
@@ -41,14 +38,14 @@ impl MaskedFile {
 
     /// Fails if any byte at or after `position` was masked.
     pub(crate) fn check_readable_from(&self, position: u64) -> io::Result<()> {
-        let is_masked = lock(&self.bad_blocks).last().is_some_and(|block| position < block + BLOCK_BYTES);
+        let is_masked = self.bad_blocks.lock().last().is_some_and(|block| position < block + BLOCK_BYTES);
         if is_masked && position < self.length()? { Err(rejection()) } else { Ok(()) }
     }
 
     /// Returns `None` if a part of the range is unreadable.
     fn try_read(&self, buffer: &mut [u8], offset: u64) -> io::Result<Option<usize>> {
         let blocks = offset - offset % BLOCK_BYTES..offset + buffer.len() as u64;
-        if lock(&self.bad_blocks).range(blocks).next().is_some() {
+        if self.bad_blocks.lock().range(blocks).next().is_some() {
             return Ok(None);
         }
         match read_full_at(&*self.inner, buffer, offset) {
@@ -72,7 +69,7 @@ impl File for MaskedFile {
                 Some(0) => break,
                 Some(read) => position += read as u64,
                 None => {
-                    lock(&self.bad_blocks).insert(block);
+                    self.bad_blocks.lock().insert(block);
                     part.fill(MASK);
                     position += part.len() as u64;
                 }
@@ -125,7 +122,7 @@ impl MaskedFs {
 
     /// Returns the position at which the segment's last masked block ends, if there is one.
     pub(crate) fn masked_end(&self, path: &Path) -> Option<u64> {
-        lock(&self.segments).get(path).and_then(|blocks| lock(blocks).last().map(|block| block + BLOCK_BYTES))
+        self.segments.lock().get(path).and_then(|blocks| blocks.lock().last().map(|block| block + BLOCK_BYTES))
     }
 
     fn check_removal(&self, path: &Path) -> io::Result<()> {
@@ -133,7 +130,7 @@ impl MaskedFs {
             && path.file_name().is_some_and(|name| {
                 [".log", ".log.swap"].iter().any(|suffix| name.as_encoded_bytes().ends_with(suffix.as_bytes()))
             })
-            && lock(&self.segments).values().any(|blocks| !lock(blocks).is_empty());
+            && self.segments.lock().values().any(|blocks| !blocks.lock().is_empty());
         if is_protected { Err(rejection()) } else { Ok(()) }
     }
 }
@@ -144,7 +141,7 @@ impl FileSystem for MaskedFs {
         if segment_base_offset(path).is_none() {
             return Ok(inner);
         }
-        let bad_blocks = Arc::clone(lock(&self.segments).entry(path.to_owned()).or_default());
+        let bad_blocks = Arc::clone(self.segments.lock().entry(path.to_owned()).or_default());
         Ok(Arc::new(MaskedFile { inner, bad_blocks, may_lose_data: self.may_lose_data }))
     }
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
+use std::sync::{Arc, OnceLock};
+
+use raftsman_env::sync::{Mutex, MutexGuard};
 
 use super::{File, FileSystem, OpenMode, Volume};
 use crate::error::{IoContext, StorageError};
@@ -175,12 +177,11 @@ impl OpenFiles {
     }
 
     fn held(&self) -> MutexGuard<'_, OpenSlots> {
-        // Poisoning is harmless: the map is consistent between any two statements.
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        self.held.lock()
     }
 
     fn spares(&self) -> MutexGuard<'_, Vec<Arc<dyn Volume>>> {
-        self.spares.lock().unwrap_or_else(PoisonError::into_inner)
+        self.spares.lock()
     }
 }
 
@@ -197,18 +198,13 @@ impl FileSlot {
     }
 
     fn lock(&self) -> MutexGuard<'_, FileState> {
-        // Poisoning is harmless: each field is updated only after its file operation has finished.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Closes the file to free its descriptor, unless it is in use. Returns whether it was closed. A file with unsynced
     /// bytes is synced first if `sync` is set, and otherwise left open.
     fn close_if_idle(&self, sync: bool) -> bool {
-        let mut state = match self.state.try_lock() {
-            Ok(state) => state,
-            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            Err(TryLockError::WouldBlock) => return false,
-        };
+        let Some(mut state) = self.state.try_lock() else { return false };
         let Some(file) = state.file.as_ref().filter(|file| Arc::strong_count(file) == 1) else { return false };
         if self.is_unsynced.load(Ordering::Relaxed) {
             if !sync {

@@ -3,10 +3,12 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
+use raftsman_env::process::substitute;
+use raftsman_env::sync::Mutex;
 use raftsman_types::WallTime;
 
 use super::dont_cache::DontCache;
@@ -60,6 +62,11 @@ impl RealFs {
 
     pub fn with_zero_copy(self, zero_copy: Arc<ZeroCopy>) -> RealFs {
         RealFs { zero_copy, ..self }
+    }
+
+    /// Returns the disks of a simulated process instead, if this is one.
+    pub fn unless_simulated(self) -> Arc<dyn FileSystem> {
+        substitute::<Arc<dyn FileSystem>>().unwrap_or_else(|| Arc::new(self))
     }
 
     fn on(platform: &'static dyn Platform) -> RealFs {
@@ -250,7 +257,7 @@ fn first_bytes<'a>(slices: &'a [IoSlice<'_>], mut bytes: usize) -> Vec<IoSlice<'
 impl File for RealFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         if let Some(window) = self.window.get() {
-            let mut read = || window.lock().unwrap_or_else(PoisonError::into_inner).read_at(&self.file, buffer, offset);
+            let mut read = || window.lock().read_at(&self.file, buffer, offset);
             return match read() {
                 // The file system needs a different alignment, so retry without direct I/O.
                 Err(error)

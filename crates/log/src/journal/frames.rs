@@ -5,7 +5,9 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use raftsman_env::sync::{Condvar, Mutex, MutexGuard};
 
 use super::file::AlignedBuffer;
 use crate::error::{IoContext, StorageError};
@@ -58,11 +60,12 @@ enum Progress {
 
 impl Frames {
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
-    fn wait<'a>(&self, state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
-        self.write_ended.wait(state).unwrap_or_else(PoisonError::into_inner)
+    fn wait<'a>(&self, mut state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
+        self.write_ended.wait(&mut state);
+        state
     }
 
     /// Directs later frames to another file. All frames so far must be durable.

@@ -24,9 +24,10 @@ pub(crate) use replay::JournalContent;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use raftsman_env::sync::Mutex;
 use raftsman_records::Chunks;
 use raftsman_types::{Offset, TopicIdPartition};
 
@@ -98,11 +99,6 @@ pub struct PendingCommit(Option<FrameCount>);
 #[derive(Debug)]
 pub struct JournalCommit(());
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Poisoning can be ignored, because a panic ends the process.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Journal {
     /// Returns whether a directory has any file of a journal.
     pub(crate) fn exists_in(fs: &dyn FileSystem, directory: &Path) -> Result<bool, StorageError> {
@@ -129,7 +125,7 @@ impl Journal {
     /// Queues a segment's bytes for the next commit. Returns false if the active file is full.
     pub(crate) fn add(&self, at: TopicIdPartition, base_offset: Offset, position: u64, chunks: Chunks) -> bool {
         let entry = Entry::Write { at, base_offset, position, chunks };
-        let mut queue = lock(&self.queue);
+        let mut queue = self.queue.lock();
         let end = queue.position + frame_bytes(OVERLAP_MARKER_BYTES + queue.bytes + entry.encoded_bytes()) as u64;
         // The last sixteenth of the file is reserved for `Entry::Forget`. `Journal::forget` therefore needs no new disk
         // space, and works even when the disk is full.
@@ -179,10 +175,10 @@ impl Journal {
 
     /// Encodes the queued entries, if there are any, as the next frame.
     fn add_frame(&self) -> Result<FrameCount, StorageError> {
-        let mut active = lock(&self.active);
+        let mut active = self.active.lock();
         loop {
             let first_pending = self.frames.first_pending_position()?;
-            let mut queue = lock(&self.queue);
+            let mut queue = self.queue.lock();
             let Some(file) = active.as_mut().filter(|_| !queue.entries.is_empty()) else { break };
             let position = queue.position;
             let length = frame_bytes(first_pending.map_or(0, |_| OVERLAP_MARKER_BYTES) + queue.bytes);
@@ -220,7 +216,7 @@ impl Journal {
 
     /// Returns whether the journal may have entries for the partition's segments with a base offset less than `below`.
     pub(crate) fn has(&self, at: TopicIdPartition, below: Offset) -> bool {
-        let queue = lock(&self.queue);
+        let queue = self.queue.lock();
         [&queue.current, &queue.previous].iter().any(|file| file.get(&at).is_some_and(|lowest| *lowest < below))
     }
 
@@ -234,9 +230,9 @@ impl Journal {
         if !self.has(at, below) {
             return Ok(());
         }
-        lock(&self.queue).push(Entry::Forget { at, below });
+        self.queue.lock().push(Entry::Forget { at, below });
         self.make_durable(self.begin_commit())?;
-        let queue = &mut *lock(&self.queue);
+        let queue = &mut *self.queue.lock();
         for lowest in [&mut queue.current, &mut queue.previous].into_iter().filter_map(|file| file.get_mut(&at)) {
             *lowest = below.max(*lowest);
         }
@@ -245,17 +241,17 @@ impl Journal {
 
     /// Returns whether the active file is full or nearly full. If so, call [`Journal::turn`] soon to switch files.
     pub fn is_crowded(&self) -> bool {
-        lock(&self.queue).is_crowded()
+        self.queue.lock().is_crowded()
     }
 
     /// Returns how many logs have entries in the active file.
     pub fn active_logs(&self) -> usize {
-        lock(&self.queue).current.len()
+        self.queue.lock().current.len()
     }
 
     /// Returns whether the journal has entries that a log may still need after a crash.
     pub fn has_entries(&self) -> bool {
-        let queue = lock(&self.queue);
+        let queue = self.queue.lock();
         !queue.current.is_empty() || !queue.previous.is_empty()
     }
 
@@ -268,28 +264,28 @@ impl Journal {
     /// An I/O error. After a transient error, retry the call later.
     pub fn turn(&self, max_bytes: u64) -> Result<Vec<TopicIdPartition>, LogError> {
         let max_file_bytes = (max_bytes / 2).max(MIN_FILE_BYTES).next_multiple_of(BLOCK_BYTES as u64);
-        let mut other = lock(&self.other);
+        let mut other = self.other.lock();
         let Some(other) = other.as_mut() else {
-            lock(&self.queue).has_rejected = false;
+            self.queue.lock().has_rejected = false;
             *other = Some(self.create(FIRST_FILE_BYTES.min(max_file_bytes))?);
             return Ok(Vec::new());
         };
         if other.is_free {
-            let mut active = lock(&self.active);
+            let mut active = self.active.lock();
             self.drain_frames()?;
-            if lock(&self.queue).is_crowded() {
+            if self.queue.lock().is_crowded() {
                 other.wanted_bytes = other.file.capacity.saturating_mul(GROWTH).min(max_file_bytes);
             }
             let Some(full) = active.take() else { return Ok(Vec::new()) };
             self.write_to(&mut active, std::mem::replace(&mut other.file, full));
             other.is_free = false;
         }
-        Ok(lock(&self.queue).previous.keys().copied().collect())
+        Ok(self.queue.lock().previous.keys().copied().collect())
     }
 
     fn write_to(&self, active: &mut Option<JournalFile>, file: JournalFile) {
         self.frames.switch_to(&file.path, Arc::clone(&file.file));
-        let queue = &mut *lock(&self.queue);
+        let queue = &mut *self.queue.lock();
         queue.previous = std::mem::take(&mut queue.current);
         queue.entries.iter().for_each(|entry| note(&mut queue.current, entry));
         queue.position = 0;
@@ -315,7 +311,7 @@ impl Journal {
         let second = create(1)?;
         Head::Open(second.generation).replace(fs, directory, &[])?;
         set_journal_mark(fs, directory, true)?;
-        self.write_to(&mut lock(&self.active), first);
+        self.write_to(&mut self.active.lock(), first);
         self.exists.store(true, Ordering::Relaxed);
         Ok(OtherFile { file: second, is_free: true, wanted_bytes: bytes })
     }
@@ -331,11 +327,11 @@ impl Journal {
     /// # Errors
     /// An I/O error. After a transient error, start again with `turn`.
     pub fn release(&self) -> Result<(), LogError> {
-        let mut other = lock(&self.other);
+        let mut other = self.other.lock();
         let Some(other) = other.as_mut().filter(|other| !other.is_free) else { return Ok(()) };
-        let Some(active) = lock(&self.active).as_ref().map(|file| file.generation) else { return Ok(()) };
+        let Some(active) = self.active.lock().as_ref().map(|file| file.generation) else { return Ok(()) };
         other.file.reuse(&*self.fs, &self.directory, active)?;
-        lock(&self.queue).previous.clear();
+        self.queue.lock().previous.clear();
         other.is_free = true;
         if other.file.capacity < other.wanted_bytes && self.has_space_for(other.wanted_bytes)? {
             other.file.grow(other.wanted_bytes)?;
@@ -349,23 +345,23 @@ impl Journal {
     /// # Errors
     /// An I/O error.
     pub fn remove(&self) -> Result<(), LogError> {
-        let mut other = lock(&self.other);
-        let mut active = lock(&self.active);
+        let mut other = self.other.lock();
+        let mut active = self.active.lock();
         *other = None;
         *active = None;
         self.frames.close(None);
-        *lock(&self.queue) = Queue::default();
+        *self.queue.lock() = Queue::default();
         self.exists.store(false, Ordering::Relaxed);
         Ok(self.remove_files()?)
     }
 
     /// Closes the files without changing them. Every later commit fails with `error`.
     pub(crate) fn abandon(&self, error: StorageError) {
-        *lock(&self.other) = None;
-        let mut active = lock(&self.active);
+        *self.other.lock() = None;
+        let mut active = self.active.lock();
         *active = None;
         self.frames.close(Some(error));
-        *lock(&self.queue) = Queue::default();
+        *self.queue.lock() = Queue::default();
     }
 
     fn remove_files(&self) -> Result<(), StorageError> {

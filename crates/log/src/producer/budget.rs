@@ -7,12 +7,13 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicI64, AtomicUsize};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::{Counter, StateBudget, WallTime};
 
 use super::entry::ProducerEntry;
-use super::table::{ProducerTable, lock};
+use super::table::ProducerTable;
 
 /// The memory for one producer in one log, with all its recent batches.
 pub const PRODUCER_BYTES: usize = 256;
@@ -124,13 +125,13 @@ impl ProducerBudget {
     /// Returns false if no producer is evictable.
     fn evict_oldest(&self) -> bool {
         loop {
-            let first = lock(&self.queue).first_key_value().map(|(position, table)| (*position, table.upgrade()));
+            let first = self.queue.lock().first_key_value().map(|(position, table)| (*position, table.upgrade()));
             let Some((position, table)) = first else { return false };
             let Some(table) = table else {
                 self.dequeue(position);
                 continue;
             };
-            if let Some(entry) = lock(&table).evict_or_requeue(position) {
+            if let Some(entry) = table.lock().evict_or_requeue(position) {
                 self.record_eviction(&entry);
                 return true;
             }
@@ -148,11 +149,11 @@ impl ProducerBudget {
 
     pub(super) fn enqueue(&self, written_at: i64, table: Weak<Mutex<ProducerTable>>) -> QueuePosition {
         let position = QueuePosition { written_at, ticket: self.next_ticket.fetch_add(1, Relaxed) };
-        lock(&self.queue).insert(position, table);
+        self.queue.lock().insert(position, table);
         position
     }
 
     pub(super) fn dequeue(&self, position: QueuePosition) {
-        lock(&self.queue).remove(&position);
+        self.queue.lock().remove(&position);
     }
 }

@@ -1,14 +1,15 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use raftsman_env::sync::Mutex;
 use raftsman_records::{BatchHeader, ControlRecord, ControlRecordType, NO_SEQUENCE};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::age::{Backlog, WriteTimes};
 use super::budget::ProducerBudget;
 use super::entry::ProducerEntry;
-use super::table::{ProducerTable, lock};
+use super::table::ProducerTable;
 use super::unreplicated::UnreplicatedTransactions;
 use crate::error::AppendError;
 
@@ -81,7 +82,7 @@ impl ProducerState {
         epoch: ProducerEpoch,
         change: impl FnOnce(&mut ProducerEntry) -> Option<T>,
     ) -> Option<T> {
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         table.add_if_missing(id, epoch);
         let result = table.change(id, |entry| {
             let first_offset = entry.transaction_start;
@@ -112,8 +113,8 @@ impl ProducerState {
     pub(crate) fn copy_from(&mut self, original: &ProducerState) {
         self.clear();
         let entries = original.entries();
-        let forgotten_marker = lock(&original.table).forgotten_marker;
-        lock(&self.table).forgotten_marker = forgotten_marker;
+        let forgotten_marker = original.table.lock().forgotten_marker;
+        self.table.lock().forgotten_marker = forgotten_marker;
         entries.into_iter().for_each(|(id, entry)| self.restore(id, Arc::unwrap_or_clone(entry)));
         self.unreplicated = original.unreplicated.clone();
     }
@@ -126,13 +127,13 @@ impl ProducerState {
 
     /// Returns all producers, the least recently active first.
     pub(crate) fn entries(&self) -> Vec<(ProducerId, Arc<ProducerEntry>)> {
-        let mut entries: Vec<_> = lock(&self.table).entries().iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
+        let mut entries: Vec<_> = self.table.lock().entries().iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
         entries.sort_unstable_by_key(|(id, entry)| (entry.recency(), *id));
         entries
     }
 
     pub(crate) fn write_times(&self) -> WriteTimes {
-        lock(&self.table).write_times()
+        self.table.lock().write_times()
     }
 
     /// Estimates when the next batch, which may be part of `backlog`, was written.
@@ -156,15 +157,15 @@ impl ProducerState {
 
     /// Returns a producer, which is then not evicted until the log uses another one.
     pub(crate) fn get(&self, id: ProducerId) -> Option<Arc<ProducerEntry>> {
-        lock(&self.table).select(id).cloned()
+        self.table.lock().select(id).cloned()
     }
 
     pub(crate) fn forget_batches(&mut self, id: ProducerId) {
-        lock(&self.table).change(id, |entry| entry.batches.clear());
+        self.table.lock().change(id, |entry| entry.batches.clear());
     }
 
     pub(crate) fn len(&self) -> usize {
-        lock(&self.table).entries().len()
+        self.table.lock().entries().len()
     }
 
     /// Returns the state, and leaves an empty one with the same budget.
@@ -287,7 +288,7 @@ impl ProducerState {
             data: entry.batches.iter().map(|batch| batch.last_offset).collect(),
             epoch: entry.epoch,
         };
-        lock(&self.table).entries().iter().map(|(id, entry)| (*id, last(entry))).collect()
+        self.table.lock().entries().iter().map(|(id, entry)| (*id, last(entry))).collect()
     }
 
     /// First offset of the oldest open transaction.
@@ -308,7 +309,7 @@ impl ProducerState {
             // fails the epoch check, and needs no further check.
             Some(_) if bumps_epoch => false,
             Some(entry) => entry.last_marker >= offset,
-            None => lock(&self.table).forgotten_marker >= offset,
+            None => self.table.lock().forgotten_marker >= offset,
         }
     }
 
@@ -330,11 +331,11 @@ impl ProducerState {
     /// Moves the start of the open transaction at `first_offset` to `to`, or closes the transaction if `to` is `None`.
     pub(crate) fn move_open_transaction(&mut self, first_offset: Offset, to: Option<Offset>) {
         let Some(id) = self.open.remove(&first_offset) else { return };
-        lock(&self.table).change(id, |entry| entry.transaction_start = to.unwrap_or(-1));
+        self.table.lock().change(id, |entry| entry.transaction_start = to.unwrap_or(-1));
         self.open.extend(to.map(|to| (to, id)));
     }
 
     pub(crate) fn expire(&mut self, now: WallTime, expiration_ms: i64) {
-        lock(&self.table).expire(now, expiration_ms);
+        self.table.lock().expire(now, expiration_ms);
     }
 }

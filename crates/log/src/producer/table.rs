@@ -2,18 +2,15 @@
 //! from a log that is idle, still opening, or waiting for its disk.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use raftsman_env::sync::Mutex;
 use raftsman_types::{BudgetCharge, Offset, ProducerEpoch, ProducerId, WallTime};
 
 use super::age::WriteTimes;
 use super::budget::{PRODUCER_BYTES, ProducerBudget, QueuePosition};
 use super::entry::ProducerEntry;
 use super::snapshot::ENTRY_BYTES;
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 #[derive(Debug)]
 pub(super) struct ProducerTable {

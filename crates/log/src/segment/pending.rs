@@ -5,9 +5,10 @@
 use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_env::sync::{Mutex, MutexGuard};
 use raftsman_types::Offset;
 
 use crate::cold_read::FileReader;
@@ -54,8 +55,7 @@ struct WriteState {
 
 impl SharedWriteState {
     fn lock(&self) -> MutexGuard<'_, WriteState> {
-        // Ignore poisoning. Each field is updated only after its I/O has finished, so a panic leaves the state valid.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

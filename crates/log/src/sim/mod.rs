@@ -8,9 +8,10 @@ mod write_back;
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::ThreadId;
+use std::sync::Arc;
 
+use raftsman_env::sync::{Mutex, MutexGuard};
+use raftsman_env::thread::ThreadId;
 use raftsman_types::WallTime;
 
 use self::state::{FileContent, FsState, Handle, Inode, ROOT, names};
@@ -113,7 +114,7 @@ impl MemoryFs {
     /// Paths of open files, and of directories opened as volumes: one entry for each handle,
     /// unordered.
     pub fn open_handles(&self) -> Vec<PathBuf> {
-        self.state().handles.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.state().handles.lock().clone()
     }
 
     /// How many times opening a file failed because too many were open.
@@ -143,8 +144,7 @@ impl MemoryFs {
     }
 
     fn state(&self) -> MutexGuard<'_, FsState> {
-        // The lock guards plain data, which is still readable after a panic in a test.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 
@@ -324,7 +324,7 @@ struct MemoryVolume {
 
 impl Volume for MemoryVolume {
     fn sync(&self) -> io::Result<()> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if state.life != self.life {
             return Err(io::Error::other("the volume was opened before a crash"));
         }
@@ -345,7 +345,7 @@ impl FileLock for MemoryLock {}
 
 impl Drop for MemoryLock {
     fn drop(&mut self) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if state.life == self.life {
             state.locked.remove(&self.path);
         }
@@ -364,7 +364,7 @@ struct MemoryFile {
 
 impl MemoryFile {
     fn state(&self) -> io::Result<MutexGuard<'_, FsState>> {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.state.lock();
         if state.life != self.life {
             return Err(io::Error::other("the file was opened before a crash"));
         }
@@ -386,7 +386,7 @@ impl File for MemoryFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let mut state = self.state()?;
         if std::mem::take(&mut state.file_mut(self.id)?.is_cold) {
-            state.waited.push(std::thread::current().id());
+            state.waited.push(ThreadId::current());
         }
         let content = state.file_mut(self.id)?;
         let rest = content.current.get(offset as usize..).unwrap_or_default();

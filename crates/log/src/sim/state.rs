@@ -2,9 +2,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::ThreadId;
+use std::sync::Arc;
 
+use raftsman_env::sync::Mutex;
+use raftsman_env::thread::ThreadId;
 use raftsman_types::WallTime;
 use rustix::io::Errno;
 
@@ -55,7 +56,7 @@ pub(super) struct Handle {
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.lock();
         if let Some(at) = all.iter().position(|path| *path == self.path) {
             all.swap_remove(at);
         }
@@ -208,7 +209,7 @@ impl FsState {
 
     /// Counts one more open file, or fails if the limit is reached.
     pub(super) fn handle(&mut self, path: &Path) -> io::Result<Handle> {
-        let mut all = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.handles.lock();
         if self.handles_left == 0 || all.len() >= self.max_handles {
             self.handles_rejected += 1;
             return Err(Errno::MFILE.into());

@@ -1,6 +1,7 @@
 use std::io;
 use std::time::Duration;
 
+use raftsman_env::time::timeout;
 use tokio::io::AsyncWriteExt;
 
 use super::LAST_REQUESTS_TIMEOUT;
@@ -50,5 +51,5 @@ pub(super) async fn close_gracefully(socket: &mut Stream) -> io::Result<()> {
         socket.shutdown().await?;
         tokio::io::copy(socket, &mut tokio::io::sink()).await.map(drop)
     };
-    tokio::time::timeout(LAST_REQUESTS_TIMEOUT, closing).await?
+    timeout(LAST_REQUESTS_TIMEOUT, closing).await?
 }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use tokio::time::Instant;
+use raftsman_env::time::Instant;
 
 use crate::connection::byte_budget::{ByteBudget, Charge};
 use crate::dispatcher::MIN_HEADER_BYTES;

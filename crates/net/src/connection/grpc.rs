@@ -3,8 +3,9 @@ use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::{Request, Response};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
+use raftsman_env::task::Executor;
 use raftsman_types::Caller;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tower::ServiceExt;
@@ -37,9 +38,10 @@ where
         request
     });
     let keep_alive = KeepAlive { silence_limit, ping_interval: PING_AFTER, min_idle: PING_AFTER };
-    hyper::server::conn::http2::Builder::new(TokioExecutor::new())
+    hyper::server::conn::http2::Builder::new(Executor)
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(2 * WINDOW_BYTES)
+        .auto_date_header(false)
         .max_frame_size(64 << 10)
         .max_concurrent_streams(MAX_STREAMS)
         .serve_connection(TokioIo::new(Liveness::new(socket, keep_alive)), TowerToHyperService::new(service))

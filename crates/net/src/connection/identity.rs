@@ -2,10 +2,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_protocol::ApiKey;
 use raftsman_types::{Caller, Principal};
 use tokio::io::AsyncReadExt;
-use tokio::time::{Instant, timeout};
 
 use crate::CloseReason;
 use crate::dispatcher::Peer;

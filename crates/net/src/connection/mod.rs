@@ -16,11 +16,11 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes};
+use raftsman_env::time::{Instant, Sleep, sleep_until};
 use raftsman_protocol::{Reader, RequestHeader};
 use socket2::SockRef;
 use tokio::io::AsyncReadExt;
 use tokio::sync::futures::OwnedNotified;
-use tokio::time::{Instant, Sleep};
 
 use crate::connection::byte_budget::{ByteBudget, Charge, MemoryWait};
 pub(crate) use crate::connection::end::End;
@@ -146,7 +146,7 @@ impl Connection {
             output: Output::new(shared.responses.reservation()),
             identity,
             is_from_broker: false,
-            timer: Box::pin(tokio::time::sleep_until(now + shared.config.first_request_timeout)),
+            timer: Box::pin(sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
             memory_wait: None,
             admission,
@@ -167,7 +167,7 @@ impl Connection {
         self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled(_))));
         // After an orderly close, the kernel would keep the unread responses for minutes, outside the budget.
         if self.output.holds_memory()
-            && let Err(error) = SockRef::from(self.socket.tcp()).set_linger(Some(Duration::ZERO))
+            && let Some(Err(error)) = self.socket.tcp().map(|tcp| SockRef::from(tcp).set_linger(Some(Duration::ZERO)))
         {
             tracing::debug!("a connection cannot be reset: {error}");
         }
@@ -360,7 +360,7 @@ impl Connection {
         let wants_bytes = took_all_frames && self.has_space();
         let lacks_memory = wants_bytes && !self.reserve(cx);
         if lacks_memory != self.memory_wait.is_some() {
-            self.memory_wait = lacks_memory.then(|| self.shared.budget.begin_wait(Instant::now().into_std()));
+            self.memory_wait = lacks_memory.then(|| self.shared.budget.begin_wait(Instant::now()));
         }
         if !wants_bytes || lacks_memory {
             self.paused.get_or_insert_with(Instant::now);
@@ -424,7 +424,7 @@ impl Connection {
         if !self.identity.is_known() || (self.reader.is_first() && !self.reader.holds_budget()) {
             return;
         }
-        if let Err(error) = self.receive_buffer.check(self.socket.tcp(), Instant::now()) {
+        if let Some(Err(error)) = self.socket.tcp().map(|tcp| self.receive_buffer.check(tcp, Instant::now())) {
             tracing::debug!("a receive buffer cannot be resized: {error}");
         }
     }

@@ -79,9 +79,9 @@ impl Output {
     /// socket becomes writable only after a third of its buffer has drained.
     pub(crate) fn release_acknowledged(&mut self, socket: &mut Stream) -> bool {
         let before = self.unacknowledged;
-        self.unacknowledged = platform::unacknowledged_bytes(socket.tcp()).unwrap_or(0);
+        self.unacknowledged = socket.tcp().and_then(|tcp| platform::unacknowledged_bytes(tcp).ok()).unwrap_or(0);
         // A reset empties the buffer, but does not change the count.
-        if self.unacknowledged == before && before > 0 && socket.tcp().peer_addr().is_err() {
+        if self.unacknowledged == before && before > 0 && socket.tcp().is_some_and(|tcp| tcp.peer_addr().is_err()) {
             self.unacknowledged = 0;
         }
         self.recharge();

@@ -2,7 +2,7 @@ use std::collections::VecDeque;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::time::Instant;
+use raftsman_env::time::Instant;
 
 use crate::CloseReason;
 use crate::connection::byte_budget::Charge;

@@ -8,10 +8,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use socket2::SockRef;
 use tokio::net::TcpStream;
-use tokio::time::Instant;
 
 use crate::platform;
 

@@ -3,7 +3,7 @@
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use tokio::time::Instant;
+use raftsman_env::time::Instant;
 
 use super::{Connection, End, LAST_REQUESTS_TIMEOUT};
 use crate::response_budget::STALL_TIMEOUT;

@@ -4,18 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use raftsman_protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use raftsman_sasl::{ClientAuthenticator, Extensions, Mechanism, ScramAccount, UnsecuredClaims};
 use raftsman_types::{ErrorCode, ScramMechanism};
-use tokio::time::Instant;
 
 use super::tokens::{TokenSource, Tokens};
 use crate::clock::wall_time;
 use crate::exchange::{Ask, Exchange, PipelinedExchange, Renewal};
 use crate::redaction::Redaction;
-use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 const MAX_RESPONSE_BYTES: usize = 64 << 10;
@@ -142,7 +142,7 @@ impl SaslCredentials {
     pub(crate) async fn begin(&self) -> io::Result<(ClientAuthenticator, Vec<u8>)> {
         Ok(match &self.secret {
             Secret::Plain { name, password } => ClientAuthenticator::plain(name, password),
-            Secret::Scram(account) => ClientAuthenticator::scram(account.clone(), &mut rand::rng()),
+            Secret::Scram(account) => ClientAuthenticator::scram(account.clone(), &mut raftsman_env::random::rng()),
             Secret::Bearer(_, extensions) | Secret::Unsecured(_, extensions) => {
                 ClientAuthenticator::bearer(&self.token().await?, extensions)
             }

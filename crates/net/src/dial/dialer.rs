@@ -7,13 +7,14 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::net::TcpStream;
+use raftsman_env::net::TcpStream;
+use raftsman_env::process::PerProcess;
+use raftsman_env::sync::Mutex;
+use raftsman_env::thread;
+use raftsman_env::time::timeout;
 use tokio::sync::watch;
-use tokio::time::timeout;
 
 use crate::stream::Stream;
 
@@ -24,7 +25,7 @@ const CONNECT_TIMEOUTS: (Duration, Duration) = (Duration::from_millis(300), Dura
 /// The maximum number of entries in the DNS cache and in the map of connect timeouts. A full map is cleared.
 const MAX_NAMES: usize = 4096;
 
-pub(super) static DIALER: LazyLock<Dialer> = LazyLock::new(|| Dialer::new(system_lookup));
+pub(super) static DIALER: PerProcess<Dialer> = PerProcess::new(|| Dialer::new(system_lookup));
 
 type Lookup = fn(&str) -> io::Result<Vec<IpAddr>>;
 
@@ -55,7 +56,7 @@ impl Dialer {
     pub(super) async fn connect(&self, host: &str, port: u16) -> io::Result<Stream> {
         let addresses = self.resolve(host).await?;
         let addresses: Vec<SocketAddr> = addresses.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
-        Stream::new(TcpStream::connect(&*addresses).await?)
+        Stream::new(TcpStream::connect(&addresses).await?)
     }
 
     /// Connects with a timeout that grows after each attempt that times out.
@@ -112,7 +113,7 @@ impl Dialer {
         let lookup = self.lookup;
         let host = host.to_owned();
         let finished = sender.clone();
-        let thread = std::thread::Builder::new().name("lookup".to_owned()).stack_size(256 << 10);
+        let thread = thread::Builder::new().name("lookup".to_owned()).stack_size(256 << 10);
         let started = thread.spawn(move || {
             let found = lookup(&host);
             finished.send_modify(|name| {

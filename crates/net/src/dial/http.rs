@@ -9,17 +9,17 @@ use std::{fmt, io};
 
 use bytes::Bytes;
 use hyper::{Method, StatusCode, Uri};
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::{sleep, timeout};
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Proxy, RequestBuilder, Url, redirect};
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
 use tower::util::MapResponseLayer;
 
 use super::dialer::DIALER;
 use crate::root_cause;
-use crate::runtime::BoxFuture;
 
 const NO_URL: &str = "expected a URL that begins with https:// or http://";
 
@@ -241,7 +241,7 @@ mod tests {
     async fn get(response: &'static str, read_timeout: Duration) -> Result<(u16, Bytes), String> {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://localhost:{}", listener.local_addr().unwrap().port());
-        tokio::spawn(async move {
+        raftsman_env::task::spawn(async move {
             let (mut socket, _) = listener.accept().await?;
             socket.read_u8().await?;
             socket.write_all(response.as_bytes()).await?;

@@ -14,8 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
+use raftsman_env::process::PerProcess;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::task::Executor;
+use raftsman_env::time::timeout;
 use raftsman_tls::ClientTls;
-use tokio::time::timeout;
 use tonic::transport::{Endpoint, Uri};
 use tower::{Service, service_fn};
 
@@ -30,14 +33,13 @@ use crate::handshake_threads::HandshakeThreads;
 use crate::liveness::{KeepAlive, Liveness};
 use crate::log_rate::log_failed_dial;
 use crate::overload::extend;
-use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// The timeout for a gRPC connection's TLS handshake and authentication together.
 const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Runs the handshakes of outgoing gRPC connections, so that they do not delay the Raft and heartbeat threads.
-static HANDSHAKES: HandshakeThreads = HandshakeThreads::for_dialling();
+static HANDSHAKES: PerProcess<HandshakeThreads> = PerProcess::new(HandshakeThreads::for_dialling);
 
 /// The security protocol and credentials for connecting to a listener.
 #[derive(Debug, Clone)]
@@ -136,7 +138,7 @@ pub fn connector(
 /// # Errors
 /// `address` is invalid.
 pub fn endpoint(address: &str) -> Result<Endpoint, tonic::transport::Error> {
-    Ok(Endpoint::from_shared(format!("http://{address}"))?.tcp_nodelay(true))
+    Ok(Endpoint::from_shared(format!("http://{address}"))?.executor(Executor))
 }
 
 /// `host:port`, with brackets around an IPv6 address.

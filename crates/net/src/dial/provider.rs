@@ -1,18 +1,20 @@
 //! Fetches signing keys (JWKS) or a token from an OAuth provider, over HTTP/1.1 or from a file.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fmt, io};
 
 use bytes::Bytes;
 use hyper::StatusCode;
+use raftsman_env::runtime::current_thread;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_sasl::TokenRequest;
 use raftsman_types::Backoff;
-use tokio::time::sleep;
 
 use super::http::{HttpClient, HttpLimits};
 use crate::redaction::Redaction;
-use crate::runtime::{block_on, current_thread};
 
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
@@ -119,7 +121,7 @@ impl Provider {
             Location::Web(client) => client,
             Location::File(path) => {
                 let path = path.clone();
-                let read = tokio::task::spawn_blocking(move || std::fs::read(path)).await;
+                let read = spawn_blocking(move || std::fs::read(path)).await;
                 let read = read.map_err(|error| self.unavailable(error))?;
                 return read.map(Bytes::from).map_err(|error| self.unusable(error));
             }
@@ -155,7 +157,7 @@ impl Provider {
             let began = Instant::now();
             let mut pause = backoff.initial;
             loop {
-                let error = match block_on(&runtime, attempt()) {
+                let error = match runtime.block_on(attempt()) {
                     Ok(result) => return Ok(result),
                     Err(error) => error,
                 };
@@ -164,11 +166,13 @@ impl Provider {
                     return Err(error.text);
                 }
                 tracing::warn!("startup waits up to {} ms more for {error}", left.as_millis());
-                block_on(&runtime, async { sleep(pause.min(left)).await });
+                runtime.block_on(async { sleep(pause.min(left)).await });
                 pause = backoff.after(pause);
             }
         };
-        std::thread::scope(|scope| scope.spawn(attempts).join()).map_err(|_| format!("a request to {self} panicked"))?
+        let ended = thread::scope(|scope| thread::Builder::new().spawn_scoped(scope, attempts).map(|it| it.join()));
+        let ended = ended.map_err(|error| format!("cannot start a thread for a request to {self}: {error}"))?;
+        ended.map_err(|_| format!("a request to {self} panicked"))?
     }
 }
 

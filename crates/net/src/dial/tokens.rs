@@ -3,9 +3,10 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_sasl::{AccessToken, TokenRequest};
 
 use super::provider::{Provider, ProviderError};
@@ -75,9 +76,9 @@ impl Tokens {
         // Fetch the token in a separate task. If this authentication times out, the fetch continues, and the next
         // authentication can use the token.
         let tokens = self.clone();
-        let requested = tokio::spawn(async move { tokens.request_unless_recent().await });
+        let requested = raftsman_env::task::spawn(async move { tokens.request_unless_recent().await });
         let Some(valid) = valid else { return Ok(requested.await??) };
-        Ok(match tokio::time::timeout(WAIT_IF_VALID, requested).await {
+        Ok(match timeout(WAIT_IF_VALID, requested).await {
             Ok(Ok(Ok(token))) => token,
             _ => valid,
         })

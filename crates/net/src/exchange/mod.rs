@@ -12,16 +12,16 @@ use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
 use bytes::{Bytes, BytesMut};
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::{AnyMessage, ApiKey, Request, Str};
-use tokio::time::Instant;
 
 pub use self::expected_node::{ExpectedNode, versions_request};
 pub use self::pipelined::PipelinedExchange;
 pub(crate) use self::renewal::{Ask, Renewal};
 pub use self::wire::ExchangeError;
 use self::wire::{Encoder, correlate, decode, read_frame, write_frame};
-use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// A client connection that carries one request at a time. It has no timeout. The caller usually sets one timeout for

@@ -3,14 +3,14 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use raftsman_env::runtime::{BoxFuture, boxed};
+use raftsman_env::task::JoinHandle;
 use raftsman_protocol::{AnyMessage, ApiKey, Frame, Request, Str};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::JoinHandle;
 
 use super::renewal::{Ask, NoSession, Renewal};
 use super::wire::{Encoder, ExchangeError, correlate, decode, read_frame, write_frame};
-use crate::runtime::{BoxFuture, boxed};
 use crate::stream::Stream;
 
 /// The maximum number of requests that wait for responses.
@@ -51,9 +51,10 @@ impl PipelinedExchange {
         let (outgoing, to_write) = mpsc::channel(MAX_IN_FLIGHT);
         let (expected, to_read) = mpsc::channel(MAX_IN_FLIGHT);
         let sender = Sender { socket: writer, expected, encoder: Encoder::new(client_id.clone()) };
-        let writing = tokio::spawn(boxed(sender.write_all(to_write, renewal)));
+        let writing = raftsman_env::task::spawn(boxed(sender.write_all(to_write, renewal)));
         let failure = Arc::default();
-        let reading = tokio::spawn(boxed(read_all(reader, to_read, max_response_bytes, Arc::clone(&failure))));
+        let reading =
+            raftsman_env::task::spawn(boxed(read_all(reader, to_read, max_response_bytes, Arc::clone(&failure))));
         PipelinedExchange { encoder: Encoder::new(client_id), outgoing, tasks: [writing, reading], failure }
     }
 
@@ -90,7 +91,7 @@ impl PipelinedExchange {
                     response.await.map_err(|_| self.failure_or("the peer closed the connection before responding"))?;
                 correlate(frame, correlation_id).inspect_err(|_| self.close())
             };
-            tokio::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
+            raftsman_env::time::timeout(timeout, exchange).await.unwrap_or_else(|_| {
                 self.close();
                 let why = format!("no response to {} within {} ms", key.name(), timeout.as_millis());
                 Err(io::Error::new(io::ErrorKind::TimedOut, why).into())

@@ -3,7 +3,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::RwLock;
+use raftsman_env::sync::RwLock;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::limits::per_address::{Counted, PerAddress};

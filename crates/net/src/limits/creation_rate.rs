@@ -1,8 +1,8 @@
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep_until};
 use tokio::sync::watch;
-use tokio::time::Instant;
 
 /// Enforces `max.connection.creation.rate`. After an idle second, that second's whole quota may be used in one burst.
 pub(crate) struct CreationRate {
@@ -29,7 +29,7 @@ impl CreationRate {
         let due = self.book(now);
         // Do not call `sleep_until` with a past deadline, because even an expired timer waits for the next millisecond.
         if due > now {
-            tokio::time::sleep_until(due).await;
+            sleep_until(due).await;
         }
     }
 

@@ -12,7 +12,8 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use parking_lot::{Mutex, RwLock};
+use raftsman_env::sync::{Mutex, RwLock};
+use raftsman_env::task::unconstrained;
 
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::held::HeldConnections;
@@ -176,7 +177,7 @@ impl ConnectionLimits {
             biased;
             // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although an ordinary
             // permit is free. The next branch would then win, and give a slot reserved for brokers to a client.
-            permit = tokio::task::unconstrained(for_clients) => permit,
+            permit = unconstrained(for_clients) => permit,
             permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), reserved_because }),
         }
     }

@@ -2,9 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep, timeout_at};
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::handshake_threads::HandshakeThreads;
 
@@ -227,7 +227,7 @@ mod tests {
         for (number, (began, _)) in &mut pending.0.lock().by_age {
             *began = if *number == 0 { *began - MIN_STAY } else { *began + Duration::from_secs(3600) };
         }
-        tokio::time::timeout(Duration::from_secs(60), pending.make_space_soon(2, &handshakes)).await.unwrap();
+        raftsman_env::time::timeout(Duration::from_secs(60), pending.make_space_soon(2, &handshakes)).await.unwrap();
         assert_eq!(pending.0.lock().by_age.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
     }
 
@@ -238,9 +238,9 @@ mod tests {
         slot.set_silent(false);
         pending.0.lock().by_age.values_mut().for_each(|(began, _)| *began -= MIN_STAY);
         let work = handshakes.occupy();
-        tokio::time::timeout(Duration::from_secs(60), pending.make_space(2, &handshakes)).await.unwrap();
+        raftsman_env::time::timeout(Duration::from_secs(60), pending.make_space(2, &handshakes)).await.unwrap();
         let mut space = std::pin::pin!(pending.make_space(1, &handshakes));
-        assert!(tokio::time::timeout(RETRY * 4, &mut space).await.is_err());
+        assert!(raftsman_env::time::timeout(RETRY * 4, &mut space).await.is_err());
         drop(work);
         space.await;
         assert_eq!(deadline.passed(Duration::from_secs(3600)).await, Overdue::Displaced);

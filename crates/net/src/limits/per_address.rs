@@ -2,7 +2,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 
 /// The number of open connections per address. IPv4-mapped IPv6 addresses count as their IPv4 address.
 #[derive(Debug, Default)]

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::unconstrained;
+use raftsman_env::time::{Instant, timeout};
 
 use crate::streak::Streak;
 
@@ -86,14 +88,14 @@ impl Shortages {
         admission: impl Future<Output = T>,
     ) -> T {
         // Without `unconstrained`, Tokio's cooperative scheduling would look like a wait.
-        let mut admission = pin!(tokio::task::unconstrained(admission));
+        let mut admission = pin!(unconstrained(admission));
         tokio::select! {
             biased;
             admitted = &mut admission => return admitted,
             () = std::future::ready(()) => self.record(Instant::now(), listener, limit, LimitEffect::Delays),
         }
         loop {
-            match tokio::time::timeout(MAX_WAIT, &mut admission).await {
+            match timeout(MAX_WAIT, &mut admission).await {
                 Ok(admitted) => return admitted,
                 Err(_) => self.record(Instant::now(), listener, limit, LimitEffect::LocksOut),
             }

@@ -1,14 +1,17 @@
-use std::io::{self, Write};
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::ControlFlow;
+use std::os::fd::AsFd;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::net::{TcpListener, TcpStream};
+use raftsman_env::process::PerProcess;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_tls::ServerTls;
 use raftsman_types::{Backoff, LogLimiter};
 use socket2::{SockRef, TcpKeepalive};
-use tokio::net::{TcpListener, TcpStream};
 
 use super::socket::ListeningSocket;
 use crate::clock::monotonic_time;
@@ -23,7 +26,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 const NO_MORE_FILES: [i32; 2] = [24, 23];
 
 /// All listeners share this, because the usual cause is the process's limit of open files.
-static ACCEPT_ERRORS: Mutex<Option<(Streak, String)>> = Mutex::new(None);
+static ACCEPT_ERRORS: PerProcess<Mutex<Option<(Streak, String)>>> = PerProcess::new(Mutex::default);
 
 /// The last error and the time since the first, if this process keeps failing to accept connections.
 pub fn lasting_accept_error() -> Option<(String, Duration)> {
@@ -90,7 +93,7 @@ impl Acceptor {
     /// The socket cannot be registered with the runtime.
     pub fn new(name: Arc<str>, socket: ListeningSocket) -> io::Result<Acceptor> {
         let log_limiter = LogLimiter::new(1, LOG_INTERVAL);
-        Ok(Acceptor { name, https: socket.https.clone(), socket: socket.into_async()?, log_limiter })
+        Ok(Acceptor { name, https: socket.https.clone(), socket: socket.socket.attach()?, log_limiter })
     }
 
     /// Accepts connections until [`Protocol::serve`] returns `Break` or the future is dropped. The port is closed in
@@ -130,11 +133,11 @@ impl Acceptor {
                 continue;
             }
             record_accept_error(&error);
-            if let Some(spare) = spare
+            if let (Some(spare), TcpListener::Real(listener)) = (&mut *spare, &self.socket)
                 && backoff == BACKOFF.max
                 && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code))
             {
-                spare.disconnect_one(&self.socket);
+                spare.disconnect_one(listener);
             }
             if self.log_limiter.admit(monotonic_time()).is_some() {
                 let listener = &*self.name;
@@ -144,7 +147,7 @@ impl Acceptor {
                 Retry::After(pause) => *pause,
                 Retry::BackOffAndDisconnect => backoff,
             };
-            tokio::time::sleep(pause).await;
+            sleep(pause).await;
             backoff = BACKOFF.after(backoff);
         }
     }
@@ -154,15 +157,15 @@ impl Acceptor {
             (rejection.log)(&self.name, address);
         }
         // The response fits into a new socket's send buffer, so the write does not block.
-        if let Err(error) = socket.into_std().and_then(|mut socket| socket.write_all(rejection.response)) {
+        if let Err(error) = socket.close_with(rejection.response) {
             tracing::debug!(%address, "a rejected connection had ended already: {error}");
         }
     }
 }
 
 fn open<P: Protocol>(socket: TcpStream) -> io::Result<Stream> {
-    if let Some(keep_alive) = P::KEEP_ALIVE {
-        SockRef::from(&socket).set_tcp_keepalive(&keep_alive)?;
+    if let (Some(keep_alive), Some(real)) = (P::KEEP_ALIVE, socket.real()) {
+        SockRef::from(real).set_tcp_keepalive(&keep_alive)?;
     }
     Stream::new(socket)
 }
@@ -176,7 +179,7 @@ impl SpareFile {
         SpareFile(std::fs::File::open("/dev/null").ok())
     }
 
-    fn disconnect_one(&mut self, listener: &TcpListener) {
+    fn disconnect_one(&mut self, listener: &impl AsFd) {
         self.0 = None;
         // Dropping the accepted socket closes it. If no client was waiting, there is nothing to do.
         drop(SockRef::from(listener).accept());

@@ -10,6 +10,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::runtime::boxed;
+use raftsman_env::time::sleep;
 use socket2::TcpKeepalive;
 
 use super::acceptor::{Protocol, Rejection, Retry};
@@ -18,7 +20,6 @@ use crate::limits::ConnectionPermit;
 use crate::limits::held::Hold;
 use crate::limits::shortage::ConnectionLimit;
 use crate::metrics::ListenerMetrics;
-use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 
@@ -61,7 +62,7 @@ impl<P: Protocol<Permit = ConnectionPermit> + Clone + 'static> Protocol for Addr
         match arrival {
             Arrival::Admitted(permit) => self.inner.serve(stream, peer, permit),
             Arrival::Held(hold, pause) => {
-                tokio::spawn(boxed(self.clone().serve_later(stream, peer, hold, pause)));
+                raftsman_env::task::spawn(boxed(self.clone().serve_later(stream, peer, hold, pause)));
                 Ok(ControlFlow::Continue(()))
             }
         }
@@ -70,7 +71,7 @@ impl<P: Protocol<Permit = ConnectionPermit> + Clone + 'static> Protocol for Addr
 
 impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
     async fn serve_later(mut self, stream: Stream, peer: Arc<Peer>, _hold: Hold, pause: Duration) {
-        tokio::time::sleep(pause).await;
+        sleep(pause).await;
         let client = peer.address;
         let admitted = match self.threads.dispatcher().admit(client.ip()) {
             Ok(()) => self.inner.admit(client.ip()).await,

@@ -6,13 +6,12 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::task::{JoinSet, spawn};
+use raftsman_env::time::{Instant, sleep, timeout_at};
 use raftsman_types::Principal;
 use socket2::TcpKeepalive;
-use tokio::runtime::Handle;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout_at};
-use tokio_stream::wrappers::UnboundedReceiverStream;
 
 use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
 use super::controller_connection::GrpcConnection;
@@ -21,12 +20,10 @@ use crate::limits::ConnectionPermit;
 use crate::limits::controller::{ControllerLimiter, ControllerPermit};
 use crate::limits::shortage::ConnectionLimit;
 use crate::listener_security::ListenerSecurity;
-use crate::runtime::boxed;
 use crate::stream::Stream;
 use crate::threads::NetworkThreads;
 use crate::threads::serve::{HandOver, Http2, ListenerState};
 
-const MAX_STREAMS: u32 = 1024;
 /// The start of the HTTP/2 preface. No Kafka frame starts like this, because its length would exceed 1 GiB.
 const HTTP2_BEGINS: [u8; 4] = *b"PRI ";
 /// The HTTP/2 frames that reject a connection: the SETTINGS frame that a server must send first, and then GOAWAY with
@@ -53,17 +50,14 @@ const TOO_MANY: Rejection = Rejection {
 /// Serves the controller listener until the future is dropped. Dropping closes the port first, so that new connections
 /// fail. gRPC is served on the caller's runtime. The network threads in `kafka` handle TLS handshakes, SASL and Kafka's
 /// protocol.
-///
-/// # Errors
-/// The gRPC server failed.
 pub async fn serve_controller(
     acceptor: Acceptor,
     limiter: Arc<ControllerLimiter>,
     routes: tonic::service::Routes,
     kafka: Option<(Arc<NetworkThreads>, ListenerSecurity)>,
-) -> Result<(), tonic::transport::Error> {
+) {
     // The channel can be unbounded, because the limiter bounds the number of connections.
-    let (grpc, connections) = mpsc::unbounded_channel();
+    let (grpc, mut connections) = mpsc::unbounded_channel();
     let kafka = kafka.map(|(threads, security)| {
         let http2 = Http2::Elsewhere(hand_back(grpc.clone(), limiter.handshake_timeout()));
         let listener = ListenerState::new(security, Some(http2), threads.metrics().listener(&acceptor.name));
@@ -72,17 +66,19 @@ pub async fn serve_controller(
     let name = acceptor.name.clone();
     let accepting =
         acceptor.run(ControllerProtocol { name, limiter, servers: Servers { grpc, kafka }, new: JoinSet::new() });
-    let serving = tonic::transport::Server::builder()
-        .max_concurrent_streams(MAX_STREAMS)
-        .add_routes(routes)
-        .serve_with_incoming(UnboundedReceiverStream::new(connections));
+    let routes = routes.prepare();
+    let serving = async {
+        while let Some(connection) = connections.recv().await {
+            spawn(boxed(GrpcConnection::serve(connection, routes.clone())));
+        }
+    };
     tokio::select! {
-        () = accepting => Ok(()),
-        served = serving => served,
+        () = accepting => {}
+        () = serving => {}
     }
 }
 
-type GrpcSender = mpsc::UnboundedSender<io::Result<GrpcConnection>>;
+type GrpcSender = mpsc::UnboundedSender<GrpcConnection>;
 
 /// Returns a callback that moves an HTTP/2 connection from a network thread to the gRPC server on the caller's runtime.
 fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
@@ -94,7 +90,7 @@ fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
         // The connection's timers must be created on the gRPC server's runtime too.
         let _entered = runtime.enter();
         // Sending fails only when the controller is shutting down.
-        let _ = grpc.send(Ok(GrpcConnection::new(stream, caller, counted, Instant::now() + timeout)));
+        let _ = grpc.send(GrpcConnection::new(stream, caller, counted, Instant::now() + timeout));
     })
 }
 
@@ -145,7 +141,7 @@ impl Servers {
         if first == HTTP2_BEGINS && security.is_none_or(ListenerSecurity::is_open) {
             let caller = peer.caller(security.map_or_else(Principal::anonymous, ListenerSecurity::default_principal));
             // Sending fails only when the controller is shutting down.
-            let _ = self.grpc.send(Ok(GrpcConnection::new(stream, caller, Box::new(permit), until)));
+            let _ = self.grpc.send(GrpcConnection::new(stream, caller, Box::new(permit), until));
             return;
         }
         let Some((threads, listener)) = self.kafka else { return };
@@ -167,7 +163,7 @@ async fn first_bytes(stream: &mut Stream) -> io::Result<Option<[u8; 4]>> {
             4.. => return Ok(Some(bytes)),
             // Only one to three bytes have arrived. Sleep before peeking again: the socket is already readable, so
             // waiting for readiness would spin.
-            _ => tokio::time::sleep(REST_OF_FIRST_BYTES).await,
+            _ => sleep(REST_OF_FIRST_BYTES).await,
         }
     }
 }

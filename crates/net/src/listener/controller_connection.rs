@@ -3,10 +3,17 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use hyper::Request;
+use hyper::body::Incoming;
+use hyper::server::conn::http2;
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use raftsman_env::task::Executor;
+use raftsman_env::time::{Instant, Sleep, sleep_until};
 use raftsman_types::Caller;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, Sleep};
-use tonic::transport::server::Connected;
+use tonic::service::Routes;
+use tower::ServiceExt;
 
 use crate::liveness::{KeepAlive, Liveness};
 use crate::stream::Stream;
@@ -17,6 +24,7 @@ const BEGINNING_BYTES: usize = 24 + 9;
 /// How long a gRPC peer may be unresponsive before the controller closes its connection.
 const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 const PING_AFTER: Duration = Duration::from_secs(2);
+const MAX_STREAMS: u32 = 1024;
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
 pub(super) struct GrpcConnection {
@@ -36,7 +44,7 @@ struct Beginning {
 impl GrpcConnection {
     /// Wraps a stream in a connection that fails if the peer has not started HTTP/2 by `until`.
     pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
-        let until = Box::pin(tokio::time::sleep_until(until));
+        let until = Box::pin(sleep_until(until));
         let stream = Liveness::new(
             stream,
             KeepAlive { silence_limit: SILENCE_LIMIT, ping_interval: PING_AFTER, min_idle: PING_AFTER },
@@ -48,13 +56,21 @@ impl GrpcConnection {
             _counted: counted,
         }
     }
-}
 
-impl Connected for GrpcConnection {
-    type ConnectInfo = Caller;
-
-    fn connect_info(&self) -> Caller {
-        self.caller.clone()
+    /// Serves gRPC until the connection ends.
+    pub(super) async fn serve(self, routes: Routes) {
+        let caller = self.caller.clone();
+        let service = routes.map_request(move |mut request: Request<Incoming>| {
+            request.extensions_mut().insert(caller.clone());
+            request
+        });
+        let mut server = http2::Builder::new(Executor);
+        server.auto_date_header(false);
+        // Raft cancels requests for as long as a connection lasts, so resets must not add up to a limit.
+        server.max_concurrent_streams(MAX_STREAMS).max_local_error_reset_streams(None);
+        if let Err(error) = server.serve_connection(TokioIo::new(self), TowerToHyperService::new(service)).await {
+            tracing::debug!("a gRPC connection has failed: {error}");
+        }
     }
 }
 

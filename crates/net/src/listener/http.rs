@@ -16,11 +16,12 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::task::AbortHandle;
+use raftsman_env::time::timeout;
 use raftsman_tls::ServerTls;
 use raftsman_types::Principal;
 use socket2::TcpKeepalive;
-use tokio::task::AbortHandle;
-use tokio::time::timeout;
 use tower::util::MapRequest;
 
 use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
@@ -28,7 +29,6 @@ use crate::dispatcher::Peer;
 use crate::handshake_threads::HTTP_HANDSHAKES;
 use crate::log_rate::SharedLogLimiter;
 use crate::panics::contain_future;
-use crate::runtime::BoxFuture;
 use crate::stream::Stream;
 
 /// Limits that keep clients of an HTTP endpoint from using up the node's resources.
@@ -85,7 +85,8 @@ impl Protocol for HttpProtocol {
 
     fn serve(&mut self, stream: Stream, peer: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
         let connection = serve_connection(stream, peer, self.router.clone(), self.limits, self.tls.clone());
-        self.open.push_back(tokio::spawn(timeout(self.limits.connection_timeout, connection)).abort_handle());
+        self.open
+            .push_back(raftsman_env::task::spawn(timeout(self.limits.connection_timeout, connection)).abort_handle());
         Ok(ControlFlow::Continue(()))
     }
 }
@@ -164,7 +165,7 @@ mod tests {
             format!("{} at {} on {}", caller.principal, caller.host(), caller.listener.as_deref().unwrap())
         };
         let router = Router::new().route("/health", get(who));
-        tokio::spawn(serve_http(Acceptor::new("TEST".into(), socket).unwrap(), router, limits));
+        raftsman_env::task::spawn(serve_http(Acceptor::new("TEST".into(), socket).unwrap(), router, limits));
         address
     }
 

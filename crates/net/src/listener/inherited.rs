@@ -6,8 +6,9 @@ use std::mem::ManuallyDrop;
 use std::net::{SocketAddr, TcpListener};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
+use raftsman_env::net::BoundSocket;
+use raftsman_env::sync::Mutex;
 use socket2::SockRef;
 
 use super::socket::ListeningSocket;
@@ -26,6 +27,7 @@ impl ListeningSocket {
     pub fn pass_to(sockets: &[ListeningSocket], command: &mut Command) -> io::Result<()> {
         let mut numbers = Vec::new();
         for ListeningSocket { socket, .. } in sockets {
+            let BoundSocket::Real(socket) = socket else { return Err(io::ErrorKind::Unsupported.into()) };
             SockRef::from(socket).set_cloexec(false)?;
             numbers.push(socket.as_raw_fd().to_string());
         }
@@ -51,11 +53,11 @@ pub fn inherit_sockets() -> io::Result<()> {
         let socket = ManuallyDrop::new(unsafe { TcpListener::from_raw_fd(number) });
         let address = socket.local_addr().map_err(|_| invalid())?;
         SockRef::from(&*socket).set_cloexec(true)?;
-        INHERITED.lock().unwrap_or_else(PoisonError::into_inner).insert(address, ManuallyDrop::into_inner(socket));
+        INHERITED.lock().insert(address, ManuallyDrop::into_inner(socket));
     }
     Ok(())
 }
 
 pub(super) fn take(address: SocketAddr) -> Option<TcpListener> {
-    INHERITED.lock().unwrap_or_else(PoisonError::into_inner).remove(&address)
+    INHERITED.lock().remove(&address)
 }

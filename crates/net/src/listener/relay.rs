@@ -6,12 +6,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use raftsman_env::net::TcpStream;
+use raftsman_env::runtime::{BoxFuture, boxed};
 use socket2::TcpKeepalive;
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use super::acceptor::{Acceptor, Protocol, Rejection, Retry};
-use crate::runtime::{BoxFuture, boxed};
 use crate::{Peer, Stream};
 
 /// Forwards each connection to the first of `servers` that accepts it. Closes the connection when that server is
@@ -34,7 +34,7 @@ impl Protocol for Relay {
 
     fn serve(&mut self, stream: Stream, _: Arc<Peer>, (): ()) -> io::Result<ControlFlow<()>> {
         let servers = self.0.clone();
-        tokio::spawn(boxed(async move {
+        raftsman_env::task::spawn(boxed(async move {
             if let Err(error) = forward(stream, servers).await {
                 tracing::debug!("a forwarded connection failed: {error}");
             }
@@ -45,9 +45,9 @@ impl Protocol for Relay {
 
 async fn forward(mut client: Stream, mut servers: watch::Receiver<Vec<SocketAddr>>) -> io::Result<()> {
     let candidates = servers.borrow().clone();
-    let mut server = TcpStream::connect(candidates.as_slice()).await?;
-    server.set_nodelay(true)?;
+    let server = TcpStream::connect(&candidates).await?;
     let address = server.peer_addr()?;
+    let mut server = Stream::new(server)?;
     tokio::select! {
         copied = tokio::io::copy_bidirectional(&mut client, &mut server) => copied.map(drop),
         _ = servers.wait_for(|servers| !servers.contains(&address)) => Ok(()),

@@ -2,6 +2,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
+use raftsman_env::net::BoundSocket;
 use raftsman_tls::ServerTls;
 use socket2::{Domain, Protocol, Socket, Type};
 
@@ -12,7 +13,7 @@ const BACKLOG: i32 = 1024;
 /// A bound, listening TCP socket. Clients wait in the accept queue until an [`Acceptor`](super::Acceptor) serves it.
 #[derive(Debug)]
 pub struct ListeningSocket {
-    pub(super) socket: TcpListener,
+    pub(super) socket: BoundSocket,
     pub(super) https: Option<Arc<ServerTls>>,
 }
 
@@ -45,8 +46,12 @@ impl ListeningSocket {
     /// # Errors
     /// The port is in use, or the address is not one of this machine.
     pub fn bind_address(address: SocketAddr) -> io::Result<ListeningSocket> {
+        Ok(ListeningSocket { socket: BoundSocket::new(address, ListeningSocket::listen)?, https: None })
+    }
+
+    fn listen(address: SocketAddr) -> io::Result<TcpListener> {
         if let Some(socket) = super::inherited::take(address) {
-            return Ok(socket.into());
+            return Ok(socket);
         }
         let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
         // Lets a restarted node bind its port while old connections are still in TIME_WAIT.
@@ -56,7 +61,7 @@ impl ListeningSocket {
         }
         socket.bind(&address.into())?;
         socket.listen(BACKLOG)?;
-        Ok(TcpListener::from(socket).into())
+        Ok(socket.into())
     }
 
     /// Enables HTTPS on this socket if `https` is set. Only [`serve_http`](super::serve_http) uses this setting. Kafka
@@ -80,15 +85,10 @@ impl ListeningSocket {
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }
-
-    pub(super) fn into_async(self) -> io::Result<tokio::net::TcpListener> {
-        self.socket.set_nonblocking(true)?;
-        tokio::net::TcpListener::from_std(self.socket)
-    }
 }
 
 impl From<TcpListener> for ListeningSocket {
     fn from(socket: TcpListener) -> ListeningSocket {
-        ListeningSocket { socket, https: None }
+        ListeningSocket { socket: BoundSocket::Real(socket), https: None }
     }
 }

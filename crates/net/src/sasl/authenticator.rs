@@ -2,13 +2,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use raftsman_protocol::{ApiKey, Frame, Message, Reader, RequestHeader, Str, Writer, encode_response};
 use raftsman_sasl::{Identity, Mechanism, Rejection, ServerAuthenticator, ServerStep};
 use raftsman_types::{ErrorCode, Principal, UserGroups};
-use tokio::time::Instant;
 
 use super::audit::Attempt;
 use super::server::SaslServer;

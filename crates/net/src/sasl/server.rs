@@ -2,8 +2,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_sasl::{
     AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, Rejection, ScramUsers, ServerAuthenticator,
     ServerStep, TokenRules, Trust, Verifier,
@@ -109,7 +110,10 @@ impl SaslServer {
     }
 
     fn new(settings: SaslSettings, keys: Option<SigningKeys>) -> SaslServer {
-        let scram = ScramUsers::new(settings.own.as_ref().and_then(SaslCredentials::scram_password), rand::random());
+        let scram = ScramUsers::new(
+            settings.own.as_ref().and_then(SaslCredentials::scram_password),
+            raftsman_env::random::random(),
+        );
         SaslServer {
             max_receive_bytes: settings.max_receive_bytes,
             failure_delay: settings.failure_delay,
@@ -258,7 +262,7 @@ impl SaslServer {
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let context = AuthContext { credentials: Some(credentials), keys: &keys, now: wall_time() };
         loop {
-            match server.step(&message, &self.verifier, context, &mut rand::rng()) {
+            match server.step(&message, &self.verifier, context, &mut raftsman_env::random::rng()) {
                 ServerStep::Accepted(..) => return Ok(()),
                 ServerStep::Rejected(rejection) | ServerStep::BadToken { rejection, .. } => {
                     return Err(rejection.reason);
@@ -306,7 +310,7 @@ impl SaslServer {
     pub(super) fn step(&self, auth: ServerAuthenticator, message: &[u8]) -> ServerStep {
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let context = AuthContext { credentials: self.credentials(), keys: &keys, now: wall_time() };
-        let step = auth.step(message, &self.verifier, context, &mut rand::rng());
+        let step = auth.step(message, &self.verifier, context, &mut raftsman_env::random::rng());
         if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
             keys.record_unknown_key(Instant::now());
             keys.refetch();

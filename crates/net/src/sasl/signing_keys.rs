@@ -1,15 +1,16 @@
 //! An OAuth provider's signing keys (JWKS), refreshed by a dedicated thread.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::current_thread;
+use raftsman_env::sync::Mutex;
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_sasl::KeySet;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{sleep, timeout};
 
 use crate::dial::{Provider, ProviderError};
-use crate::runtime::{block_on, current_thread};
 use crate::streak::Streak;
 
 /// The minimum time between two fetches of the signing keys, and the backoff after a failed fetch. The limit is needed
@@ -79,11 +80,10 @@ impl SigningKeys {
         let shared = failure.clone();
         let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);
-        let started =
-            std::thread::Builder::new().name("jwks".to_owned()).spawn(move || match current_thread().build() {
-                Ok(runtime) => block_on(&runtime, source.follow(&publish, &shared, wanted)),
-                Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
-            });
+        let started = thread::Builder::new().name("jwks".to_owned()).spawn(move || match current_thread().build() {
+            Ok(runtime) => runtime.block_on(source.follow(&publish, &shared, wanted)),
+            Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
+        });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
         Ok(SigningKeys { current, refetch, failure, unknown_keys: Mutex::default() })
     }

@@ -3,9 +3,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use raftsman_env::time::timeout;
 use raftsman_tls::{ClientTls, ServerTls, Side, explain_io, is_certificate_error};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
-use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use super::socket::Socket;

@@ -6,15 +6,16 @@ mod socket;
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf, Bytes};
+use raftsman_env::net::{DetachedSocket, TcpStream};
+use raftsman_env::runtime::Handle;
+use raftsman_env::time::Instant;
 use raftsman_tls::{ClientTls, ServerTls};
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
-use tokio::net::TcpStream;
-use tokio::runtime::Handle;
 
 use self::encrypted::Encrypted;
 pub(crate) use self::encrypted::{TLS_ALERT, TLS_HANDSHAKE};
@@ -31,7 +32,7 @@ pub struct Stream {
     unread: Bytes,
     transport: Transport,
     /// When an outgoing connection has to re-authenticate.
-    pub(crate) renew_session_at: Option<tokio::time::Instant>,
+    pub(crate) renew_session_at: Option<Instant>,
     /// Set if the peer was authenticated during this controller's startup, against credentials from disk that may be
     /// stale. Reads fail if those credentials turn out to be stale.
     pub(crate) provisional: Option<ProvisionalAuth>,
@@ -43,14 +44,14 @@ enum Transport {
 }
 
 /// A [`Stream`] that is not registered with any Tokio runtime, so that it can be moved to another thread's runtime.
-pub(crate) struct DetachedStream(std::net::TcpStream);
+pub(crate) struct DetachedStream(DetachedSocket);
 
 type Halves = (Box<dyn AsyncRead + Send + Unpin>, Box<dyn AsyncWrite + Send + Unpin>);
 
 impl Stream {
     /// Wraps a TCP socket and turns off Nagle's algorithm, so that small messages are sent immediately.
     pub(crate) fn new(socket: TcpStream) -> io::Result<Stream> {
-        socket.set_nodelay(true)?;
+        socket.real().map(|real| real.set_nodelay(true)).transpose()?;
         Ok(Stream::over(Transport::Plain(Socket::new(socket))))
     }
 
@@ -102,21 +103,20 @@ impl Stream {
         Pin::new(self).poll_read(&mut Context::from_waker(Waker::noop()), &mut ReadBuf::new(&mut [0])).is_pending()
     }
 
-    /// The underlying socket, for its options and state.
-    pub(crate) fn tcp(&mut self) -> &TcpStream {
-        &self.socket().tcp
+    /// The underlying socket, for its options and state. A simulated connection has none.
+    pub(crate) fn tcp(&mut self) -> Option<&tokio::net::TcpStream> {
+        self.socket().tcp.real()
     }
 
     /// Whether the peer has closed its side of the connection. There may still be unread bytes.
     pub(crate) fn has_peer_closed(&mut self) -> bool {
-        let ready = pin!(self.tcp().ready(Interest::READABLE)).poll(&mut Context::from_waker(Waker::noop()));
-        matches!(ready, Poll::Ready(Ok(ready)) if ready.is_read_closed())
+        self.socket().tcp.has_peer_closed()
     }
 
     /// Sets whether the send buffer accepts only [`LIMITED_UNSENT_BYTES`] beyond what is in flight.
     pub(crate) fn limit_unsent_bytes(&mut self, is_limited: bool) {
         let bytes = if is_limited { LIMITED_UNSENT_BYTES } else { 0 };
-        if let Err(error) = crate::platform::limit_unsent_bytes(self.tcp(), bytes) {
+        if let Some(Err(error)) = self.tcp().map(|tcp| crate::platform::limit_unsent_bytes(tcp, bytes)) {
             tracing::debug!("a send buffer cannot be limited: {error}");
         }
     }
@@ -128,7 +128,7 @@ impl Stream {
         cx: &mut Context<'_>,
         write: impl Fn(BorrowedFd<'_>) -> io::Result<usize>,
     ) -> Poll<io::Result<usize>> {
-        let Transport::Plain(Socket { tcp, .. }) = &self.transport else {
+        let Transport::Plain(Socket { tcp: TcpStream::Real(tcp), .. }) = &self.transport else {
             return Poll::Ready(Err(io::Error::other("a zero-copy response cannot be sent with TLS")));
         };
         loop {
@@ -143,20 +143,17 @@ impl Stream {
     /// Splits an outgoing connection into a read half and a write half, so that two tasks can use it.
     pub(crate) fn into_split(self) -> Halves {
         match self.transport {
-            Transport::Plain(socket) => {
-                let (reader, writer) = socket.into_tcp().into_split();
-                (Box::new(reader), Box::new(writer))
-            }
-            Transport::Tls(encrypted) => {
-                let (reader, writer) = tokio::io::split(encrypted);
-                (Box::new(reader), Box::new(writer))
-            }
+            Transport::Plain(socket) => match socket.into_tcp() {
+                TcpStream::Real(real) => boxed_halves(real.into_split()),
+                simulated => boxed_halves(tokio::io::split(simulated)),
+            },
+            Transport::Tls(encrypted) => boxed_halves(tokio::io::split(encrypted)),
         }
     }
 
     /// Deregisters the stream from its Tokio runtime. Nothing may have been read from the stream yet.
     pub(crate) fn detach(self) -> io::Result<DetachedStream> {
-        self.into_socket()?.into_tcp().into_std().map(DetachedStream)
+        self.into_socket()?.into_tcp().detach().map(DetachedStream)
     }
 
     /// Registers the socket with the I/O driver of `runtime` instead of its current runtime.
@@ -186,10 +183,14 @@ impl Stream {
     }
 }
 
+fn boxed_halves(halves: (impl AsyncRead + Send + Unpin + 'static, impl AsyncWrite + Send + Unpin + 'static)) -> Halves {
+    (Box::new(halves.0), Box::new(halves.1))
+}
+
 impl DetachedStream {
     /// Registers the stream with the caller's runtime, and lists it in `open` until it closes.
     pub(crate) fn attach(self, open: &Arc<OpenSockets>) -> io::Result<Stream> {
-        Ok(Stream::over(Transport::Plain(Socket::listed(TcpStream::from_std(self.0)?, open))))
+        Ok(Stream::over(Transport::Plain(Socket::listed(self.0.attach()?, open))))
     }
 }
 

@@ -1,8 +1,10 @@
 use std::collections::HashSet;
+use std::net::Shutdown;
 use std::os::fd::{BorrowedFd, RawFd};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::simulation;
+use raftsman_env::sync::Mutex;
 use socket2::SockRef;
 
 /// The open sockets of one network thread, so that other threads can close them.
@@ -23,11 +25,15 @@ impl OpenSockets {
     pub(crate) fn hang_up(&self) -> usize {
         let sockets = self.sockets.lock();
         for descriptor in sockets.iter() {
+            if let Some(simulation) = simulation::current() {
+                simulation.sockets().shutdown(*descriptor, Shutdown::Both);
+                continue;
+            }
             // SAFETY: every descriptor in the set is open. A descriptor is removed from the set before it is closed,
             // and removing it needs the lock that is held here.
             #[expect(unsafe_code, reason = "the descriptor belongs to a thread that stands still")]
             let socket = unsafe { BorrowedFd::borrow_raw(*descriptor) };
-            if let Err(error) = SockRef::from(&socket).shutdown(std::net::Shutdown::Both) {
+            if let Err(error) = SockRef::from(&socket).shutdown(Shutdown::Both) {
                 // The client has already disconnected.
                 tracing::debug!("a connection had ended already: {error}");
             }

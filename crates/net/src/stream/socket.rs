@@ -1,13 +1,13 @@
 use std::io::{self, IoSlice};
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsFd;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
+use raftsman_env::net::{DetachedSocket, TcpStream};
+use raftsman_env::runtime::Handle;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
-use tokio::runtime::Handle;
 
 use super::open_sockets::{OpenSockets, Registration};
 
@@ -33,7 +33,7 @@ impl Socket {
 
     /// Creates a socket that is listed in `open` until it closes.
     pub(super) fn listed(tcp: TcpStream, open: &Arc<OpenSockets>) -> Socket {
-        let registration = Some(open.register(tcp.as_raw_fd()));
+        let registration = Some(open.register(tcp.descriptor()));
         Socket { registration, ..Socket::new(tcp) }
     }
 
@@ -42,10 +42,11 @@ impl Socket {
     }
 
     pub(super) fn move_to(&mut self, runtime: &Handle) -> io::Result<()> {
-        let twin = self.tcp.as_fd().try_clone_to_owned()?;
-        let _entered = runtime.enter();
         self.registration = None;
-        self.tcp = TcpStream::from_std(twin.into())?;
+        let Some(real) = self.tcp.real() else { return Ok(()) };
+        let twin = real.as_fd().try_clone_to_owned()?;
+        let _entered = runtime.enter();
+        self.tcp = DetachedSocket::Real(twin.into()).attach()?;
         Ok(())
     }
 

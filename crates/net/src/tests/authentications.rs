@@ -2,9 +2,11 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::Runtime;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use raftsman_sasl::{
     Credentials, Extensions, TokenCredential, TokenRequest, TokenRules, Trust, salt_password, scram_credential,
@@ -13,7 +15,6 @@ use raftsman_tls::rustls::{ServerConnection, StreamOwned};
 use raftsman_tls::{CertificateAuthority, ServerTls, TlsSettings, days_from_now};
 use raftsman_types::ScramMechanism::Sha512;
 use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
-use tokio::runtime::Runtime;
 
 use super::{Net, config, serve_as};
 use crate::clock::wall_time;
@@ -58,7 +59,7 @@ struct Listener {
 impl Listener {
     fn start(settings: SaslSettings) -> Listener {
         let server = Arc::new(SaslServer::start(settings).unwrap());
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let runtime = raftsman_env::runtime::current_thread().build().unwrap();
         Listener { net: serve_as(config(), None, Some(server.clone())), server, runtime }
     }
 
@@ -193,7 +194,7 @@ fn a_pipelined_exchange_authenticates_again_and_another_is_replaced() {
     let auth = SaslCredentials::scram(Sha512, "node", "file");
     let [first, second, third] = [(); 3].map(|()| {
         let mut stream = listener.authenticate(&auth).unwrap();
-        assert!(stream.renew_session_at.replace(tokio::time::Instant::now()).is_some());
+        assert!(stream.renew_session_at.replace(raftsman_env::time::Instant::now()).is_some());
         stream
     });
     listener.runtime.block_on(async {

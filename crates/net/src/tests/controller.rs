@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Router};
+use raftsman_env::time::timeout;
 use raftsman_types::{Caller, Principal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Mutex, mpsc};
-use tokio::time::timeout;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
@@ -39,7 +39,12 @@ fn listen_with(limiter: ControllerLimiter, routes: Routes) -> SocketAddr {
     let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
     let address = socket.local_addr().unwrap();
     limiter.know([IpAddr::from(VOTER)]);
-    tokio::spawn(serve_controller(Acceptor::new("TEST".into(), socket).unwrap(), Arc::new(limiter), routes, None));
+    raftsman_env::task::spawn(serve_controller(
+        Acceptor::new("TEST".into(), socket).unwrap(),
+        Arc::new(limiter),
+        routes,
+        None,
+    ));
     address
 }
 
@@ -98,7 +103,7 @@ impl Peer {
         assert_eq!(kind, SETTINGS[3]);
         let writer = Arc::new(Mutex::new(writer));
         let (sender, responses) = mpsc::unbounded_channel();
-        tokio::spawn(respond_to_pings(reader, writer.clone(), sender));
+        raftsman_env::task::spawn(respond_to_pings(reader, writer.clone(), sender));
         let mut peer = Peer { writer, responses };
         peer.is_served().await.then_some(peer)
     }

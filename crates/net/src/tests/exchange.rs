@@ -18,7 +18,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 async fn server(requests: usize, response: Vec<u8>) -> Stream {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    tokio::spawn(async move {
+    raftsman_env::task::spawn(async move {
         let (mut socket, _) = listener.accept().await.unwrap();
         for _ in 0..requests {
             let length = socket.read_u32().await.unwrap();

@@ -17,10 +17,11 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_protocol::{Frame, Writer};
 use raftsman_types::Caller;
 use tokio::sync::Notify;
@@ -132,7 +133,7 @@ pub(super) struct Net {
     pub(super) address: SocketAddr,
     pub(super) budget: Arc<ByteBudget>,
     pub(super) threads: Arc<NetworkThreads>,
-    runtime: tokio::runtime::Runtime,
+    runtime: raftsman_env::runtime::Runtime,
 }
 
 impl Drop for Net {
@@ -158,7 +159,7 @@ fn serve_secured(config: NetworkConfig, grpc: Option<GrpcService>, security: Lis
     let dispatcher = Arc::new(TestDispatcher { log: log.clone() });
     let threads = Arc::new(NetworkThreads::start(config, dispatcher).unwrap());
     let budget = threads.budget().clone();
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
     let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
     let address = socket.local_addr().unwrap();
     let acceptor = {

@@ -1,8 +1,9 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use raftsman_protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
@@ -167,12 +168,12 @@ fn only_a_token_may_follow_the_handshake() {
 
 #[tokio::test]
 async fn nodes_authenticate_at_each_other() {
-    let net = tokio::task::spawn_blocking(listener).await.unwrap();
+    let net = raftsman_env::task::spawn_blocking(listener).await.unwrap();
     let auth = |password: &str| Security::SaslPlaintext(SaslCredentials::plain("alice", password));
     connect("127.0.0.1", net.address.port(), &auth("secret")).await.unwrap();
     let rejection = connect("127.0.0.1", net.address.port(), &auth("wrong")).await.err().unwrap();
     assert_eq!(rejection.kind(), std::io::ErrorKind::PermissionDenied);
     let rejection = rejection.to_string();
     assert!(rejection.contains("alice") && rejection.contains("Invalid username or password"), "{rejection}");
-    tokio::task::spawn_blocking(move || drop(net)).await.unwrap();
+    raftsman_env::task::spawn_blocking(move || drop(net)).await.unwrap();
 }

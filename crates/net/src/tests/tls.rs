@@ -222,7 +222,7 @@ fn nothing_extends_the_time_for_handshake_and_authentication() {
         let mut stream = connect(HOST, sasl.address.port(), &Security::Plaintext).await.unwrap();
         while stream.write_all(&versions).await.is_ok() && respond(&mut stream).await.is_ok() {}
     };
-    let ended = sasl.runtime.block_on(async { tokio::time::timeout(Duration::from_secs(60), asking).await });
+    let ended = sasl.runtime.block_on(async { raftsman_env::time::timeout(Duration::from_secs(60), asking).await });
     ended.expect("the connection ends");
 }
 
@@ -249,7 +249,7 @@ fn authentications_wait_for_the_users() {
     let (net, client) = (serve_secured(config(), None, security), Security::new(None, alice()));
     net.runtime.block_on(async {
         let mut asking = Box::pin(principal_at(net.address.port(), &client));
-        assert!(tokio::time::timeout(Duration::from_millis(200), &mut asking).await.is_err());
+        assert!(raftsman_env::time::timeout(Duration::from_millis(200), &mut asking).await.is_err());
         know.send_replace(true);
         assert_eq!(asking.await.unwrap(), "User:alice");
     });
@@ -273,7 +273,7 @@ async fn a_secured_controller_serves_grpc_only_to_authenticated_nodes() {
         let threads = Arc::new(NetworkThreads::start(config(), dispatcher).unwrap());
         let limiter = Arc::new(ControllerLimiter::new(64, Duration::from_secs(60)));
         let (acceptor, routes) = (Acceptor::new("TEST".into(), socket).unwrap(), Router::new().fallback(who).into());
-        tokio::spawn(serve_controller(acceptor, limiter, routes, Some((threads.clone(), security))));
+        raftsman_env::task::spawn(serve_controller(acceptor, limiter, routes, Some((threads.clone(), security))));
         let channel = |security| {
             let connector = crate::connector(Duration::from_secs(60), security);
             crate::endpoint(&address.to_string()).unwrap().connect_with_connector_lazy(connector)
@@ -303,7 +303,7 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
     let minute = Duration::from_secs(60);
     let limits =
         HttpLimits { connections: 8, request_bytes: 16 << 10, request_timeout: minute, connection_timeout: minute };
-    tokio::spawn(serve_http(
+    raftsman_env::task::spawn(serve_http(
         Acceptor::new("TEST".into(), socket).unwrap(),
         Router::new().route("/", get(route)),
         limits,
@@ -328,7 +328,7 @@ async fn an_http_route_knows_the_certificate_of_its_caller() {
     tokio::select! {
         _ = &mut asking => panic!("the handshake has run elsewhere"),
         _ = &mut checking => panic!("the password was checked elsewhere"),
-        () = tokio::time::sleep(Duration::from_millis(200)) => drop(work),
+        () = raftsman_env::time::sleep(Duration::from_millis(200)) => drop(work),
     }
     assert!(checking.await && asking.await.unwrap().contains("User:CN=bob"));
 }

@@ -3,8 +3,9 @@
 use std::cell::RefCell;
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use tower::util::BoxCloneSyncService;
 
 use super::{Net, config, eventually, frame_of, is_closed, request, response, serve, serve_with};

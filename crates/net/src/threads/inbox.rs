@@ -1,6 +1,6 @@
 use std::collections::VecDeque;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use crate::threads::serve::Accepted;

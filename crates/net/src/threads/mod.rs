@@ -6,11 +6,12 @@ pub(crate) mod serve;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::task::LocalSet;
+use raftsman_env::runtime::{block_on_local, current_thread};
+use raftsman_env::sync::Mutex;
+use raftsman_env::thread::{self, JoinHandle};
+use raftsman_env::time::{Instant, timeout_at};
 
 use crate::NetworkConfig;
 use crate::connection::Shared;
@@ -21,7 +22,6 @@ use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::shortage::{ConnectionUsage, Shortage};
 use crate::metrics::NetworkMetrics;
-use crate::runtime::current_thread;
 use crate::stream::OpenSockets;
 use crate::threads::inbox::Inbox;
 use crate::threads::serve::{Accepted, serve};
@@ -158,9 +158,9 @@ impl NetworkThreads {
             let threads = self.threads.lock();
             threads.iter().map(|thread| (thread.index, Arc::clone(&thread.inbox), thread.inbox.ask())).collect()
         };
-        let deadline = tokio::time::Instant::now() + max_wait;
+        let deadline = Instant::now() + max_wait;
         for (index, inbox, receiver) in probes {
-            if tokio::time::timeout_at(deadline, receiver).await.is_err() {
+            if timeout_at(deadline, receiver).await.is_err() {
                 self.replace(index, &inbox);
             }
         }
@@ -206,8 +206,8 @@ impl NetworkThread {
         let inbox = Arc::new(Inbox::default());
         let sockets = Arc::new(OpenSockets::default());
         let serving = serve_arrivals(Arc::clone(&inbox), Arc::clone(&sockets), shared.clone());
-        let run = move || LocalSet::new().block_on(&runtime, serving);
-        let thread = std::thread::Builder::new().name(format!("network-{index}")).spawn(run)?;
+        let run = move || block_on_local(runtime, serving);
+        let thread = thread::Builder::new().name(format!("network-{index}")).spawn(run)?;
         Ok(NetworkThread { index, inbox, sockets, thread })
     }
 }
@@ -215,6 +215,6 @@ impl NetworkThread {
 /// Serves new connections until the inbox is closed. The thread then ends, which closes all its connections.
 async fn serve_arrivals(inbox: Arc<Inbox>, sockets: Arc<OpenSockets>, shared: Shared) {
     while let Some(accepted) = inbox.next().await {
-        tokio::task::spawn_local(serve(accepted, sockets.clone(), shared.clone()));
+        raftsman_env::task::spawn_local(serve(accepted, sockets.clone(), shared.clone()));
     }
 }

@@ -3,8 +3,8 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
+use raftsman_env::time::Instant;
 use raftsman_types::{Caller, Principal};
 
 use crate::certificate_failures::CertificateRejected;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use raftsman_env::sync::{Condvar, Mutex};
+use raftsman_env::time::Instant;
 use raftsman_log::{CompactionError, CompactionLimits, Stopped, Throttler};
 
 use crate::background::compaction_queue::CompactionQueue;

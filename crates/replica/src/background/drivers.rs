@@ -2,12 +2,12 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
-use std::thread::JoinHandle;
 
-use parking_lot::Mutex;
-use raftsman_net::runtime::boxed;
-use tokio::runtime::Handle;
-use tokio::task::AbortHandle;
+use raftsman_env::random::random;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::AbortHandle;
+use raftsman_env::thread::{self, JoinHandle};
 
 use super::{cleaner, housekeeping, remote, segment_flusher, write_behind};
 use crate::background::cleaner::Cleaner;
@@ -34,7 +34,7 @@ pub(crate) struct Threads {
 
 impl Threads {
     pub fn on(runtime: Handle, cleaner: CleanerConfig) -> Threads {
-        let cleaner = Arc::new(Cleaner::new(cleaner, rand::random()));
+        let cleaner = Arc::new(Cleaner::new(cleaner, random()));
         Threads {
             runtime,
             threads: Mutex::default(),
@@ -48,7 +48,7 @@ impl Threads {
         for number in self.cleaner.threads_to_start() {
             let cleaner = Arc::clone(&self.cleaner);
             let inner = Arc::downgrade(inner);
-            let thread = std::thread::Builder::new().name("log-cleaner".to_owned());
+            let thread = thread::Builder::new().name("log-cleaner".to_owned());
             threads.push(thread.spawn(move || cleaner::drive(&cleaner, number, &inner))?);
         }
         Ok(())
@@ -80,7 +80,7 @@ impl Drivers for Threads {
         self.start_cleaners(&mut threads, inner)?;
         let core = Arc::clone(&inner.core);
         let inner = Arc::downgrade(inner);
-        let thread = std::thread::Builder::new().name("replica-keeper".to_owned());
+        let thread = thread::Builder::new().name("replica-keeper".to_owned());
         threads.push(thread.spawn(move || housekeeping::drive(&core, &inner))?);
         Ok(())
     }
@@ -92,7 +92,7 @@ impl Drivers for Threads {
             let core = Arc::clone(&inner.core);
             let directory = Arc::clone(directory);
             let inner = Arc::downgrade(inner);
-            let thread = std::thread::Builder::new().name(name.to_owned());
+            let thread = thread::Builder::new().name(name.to_owned());
             thread.spawn(move || drive(&core, &directory, &inner)).map(|thread| threads.push(thread))
         };
         spawn("flusher", |core, directory, _| flusher::drive(core, directory))?;
@@ -117,7 +117,7 @@ impl Drivers for Threads {
             let moves = Arc::clone(&inner.moves);
             let core = Arc::clone(&inner.core);
             let directories = Arc::clone(inner.directories.opened());
-            let thread = std::thread::Builder::new().name("replica-mover".to_owned());
+            let thread = thread::Builder::new().name("replica-mover".to_owned());
             threads.push(thread.spawn(move || moves.drive(&core, &directories))?);
         }
         Ok(())

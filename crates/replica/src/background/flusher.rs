@@ -3,8 +3,8 @@
 //! a sync of their own files go to [`segment_flusher`](super::segment_flusher), so that no commit waits for them.
 
 use std::sync::Arc;
-use std::thread::{Builder, Scope};
 
+use raftsman_env::thread::{self, Builder, Scope};
 use raftsman_log::{GroupFlush, JournalTicket, PendingCommit};
 
 use super::flush_timing::FlushTiming;
@@ -81,10 +81,10 @@ impl JournalRound {
 
 /// Flushes until the queue is stopped.
 pub(crate) fn drive(core: &Arc<Core>, directory: &Arc<Directory>) {
-    std::thread::scope(|scope| flush_queued(scope, core, directory));
+    thread::scope(|scope| flush_queued(scope, core, directory));
 }
 
-fn flush_queued<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
+fn flush_queued<'a>(scope: &Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
     while let Some(dirty) = directory.flushes.next(|| core.now()) {
         let mut journal_write = None;
         if !directory.is_offline()
@@ -101,9 +101,10 @@ fn flush_queued<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'
     }
 }
 
-fn add_thread<'a>(scope: &'a Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
+fn add_thread<'a>(scope: &Scope<'a, '_>, core: &'a Arc<Core>, directory: &'a Arc<Directory>) {
     let thread = Builder::new().name("flusher".to_owned());
-    if let Err(error) = thread.spawn_scoped(scope, move || flush_queued(scope, core, directory)) {
+    let its_scope = scope.clone();
+    if let Err(error) = thread.spawn_scoped(scope, move || flush_queued(&its_scope, core, directory)) {
         tracing::warn!("a flush thread cannot be started, so fewer syncs overlap: {error}");
     }
 }

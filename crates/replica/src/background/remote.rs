@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::task::JoinSet;
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::sleep;
 
 use crate::background::housekeeping::TICK;
 use crate::partition::core::Core;
@@ -26,7 +27,7 @@ async fn run_work(core: &Core, remote: &Arc<Remote>) {
         }
         tokio::select! {
             () = remote.work.notified() => {}
-            () = tokio::time::sleep(TICK), if remote.cache.has_waiting() => {}
+            () = sleep(TICK), if remote.cache.has_waiting() => {}
             Some(_ended) = running.join_next() => {}
         }
     }
@@ -45,7 +46,7 @@ async fn send_commits(core: &Core, remote: &Remote) {
         if has_progress {
             pause = MIN_COMMIT_PAUSE;
         } else {
-            tokio::time::sleep(pause).await;
+            sleep(pause).await;
             pause = (2 * pause).min(MAX_COMMIT_PAUSE);
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
 use raftsman_types::{BrokerId, DirectoryId, Offset, PartitionEpoch, TopicIdPartition, TopicPartition};
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 

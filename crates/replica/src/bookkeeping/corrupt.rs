@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::LogError;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{MonotonicTime, Offset, TopicIdPartition, TopicPartition};

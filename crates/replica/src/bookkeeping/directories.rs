@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use parking_lot::{Mutex, MutexGuard};
+use raftsman_env::sync::{Mutex, MutexGuard};
+use raftsman_env::thread;
 use raftsman_metadata::{Generations, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, DirectoryId, MonotonicTime, TopicIdPartition};
 use tokio::sync::watch;
@@ -228,7 +229,7 @@ impl LogDirectories {
             }
             let core = Arc::clone(core);
             let directories = [hung, other].map(Arc::clone);
-            let thread = std::thread::Builder::new().name("disk-probe".to_owned());
+            let thread = thread::Builder::new().name("disk-probe".to_owned());
             if let Err(error) = thread.spawn(move || pause_if_other_works(&core, &directories)) {
                 tracing::warn!(directory = %hung.path.display(), "cannot check the other disks while this one hangs: {error}");
                 hung.is_compared.store(false, Ordering::Release);

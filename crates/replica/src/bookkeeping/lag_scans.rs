@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_records::ScannedLag;
 use raftsman_types::{MonotonicTime, Offset, TopicIdPartition};
 

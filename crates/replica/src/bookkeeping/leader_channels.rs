@@ -1,9 +1,10 @@
 //! The connections on which this broker asks leaders for consumer lag.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_net::{KeepAlive, Security};
 use raftsman_types::BrokerId;
 use tonic::transport::{Channel, Error};

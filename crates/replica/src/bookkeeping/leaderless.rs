@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{LogReport, MetadataImage};
 use raftsman_types::{BrokerId, TopicIdPartition};
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use parking_lot::RwLock;
+use raftsman_env::sync::RwLock;
 use raftsman_types::TopicIdPartition;
 
 use crate::partition::Partition;
@@ -11,7 +11,7 @@ use crate::partition::core::Directory;
 
 /// Each request looks up its partitions here, so the map uses a fast hash function. Clients cannot cause collisions,
 /// because topic ids are random.
-pub(crate) type PartitionMap = HashMap<TopicIdPartition, Arc<Partition>, foldhash::fast::RandomState>;
+pub(crate) type PartitionMap = HashMap<TopicIdPartition, Arc<Partition>, raftsman_env::random::FastHashState>;
 
 /// The open replicas, by partition. Future replicas are in `Moves` instead.
 pub(crate) struct Partitions(RwLock<PartitionMap>);

@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::TopicIdPartition;
 
 /// Replicas that could not be created, or given their role, because the disk was full or too many files were open.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
+use raftsman_env::task::spawn_blocking;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::{BrokerId, TopicIdPartition};
 
@@ -65,7 +66,7 @@ async fn ask_leader(
     let address = LeaderAddress::of(image, leader)?;
     // A replica may be locked while it writes.
     let read_ends = move || Vec::from_iter(followers.iter().map(|replica| (replica.at, replica.log_end().end)));
-    let ends: Vec<Position> = tokio::task::spawn_blocking(read_ends).await.ok()?;
+    let ends: Vec<Position> = spawn_blocking(read_ends).await.ok()?;
     let mut lags = ReplicationLags::new();
     for ends in ends.chunks(MAX_POSITIONS_PER_REQUEST) {
         let unread =

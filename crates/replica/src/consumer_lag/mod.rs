@@ -11,9 +11,11 @@ mod remote;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::Instant;
 use raftsman_net::panics::contain;
 use raftsman_records::ConsumerLag;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
@@ -144,7 +146,7 @@ async fn consumer_lag_of(
             }
         }
     };
-    tokio::task::spawn_blocking(|| contain("measuring consumer lag", measure));
+    spawn_blocking(|| contain("measuring consumer lag", measure));
     // The channel closes without a result if the broker is shutting down or the measurement has panicked.
     receiver.await.unwrap_or(nothing)
 }

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use raftsman_env::time::timeout;
 use raftsman_rpc::replica::replication_client::ReplicationClient;
 use raftsman_rpc::{id_bytes, id_from_bytes, replica as pb};
 use raftsman_types::{BrokerId, TopicId, TopicIdPartition};
@@ -29,7 +30,7 @@ pub(super) async fn ask(
         let reply = ReplicationClient::new(channel).unread(request_to_pb(positions, parts)).await?;
         Ok::<_, Status>(Vec::from_iter(reply.into_inner().unread.iter().map(lag_from_pb)))
     };
-    let cause = match tokio::time::timeout(TIMEOUT, request).await {
+    let cause = match timeout(TIMEOUT, request).await {
         Ok(Ok(unread)) if unread.len() == positions.len() => {
             // The address may have led to another node.
             if unread.iter().all(Option::is_none) {

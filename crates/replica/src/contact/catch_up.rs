@@ -1,6 +1,6 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_replication::CatchUpPause;
 use raftsman_types::MonotonicTime;
 

@@ -1,7 +1,8 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_net::overload::sleep;
 use raftsman_replication::{ControllerContact, FollowerConfirmation};
 use raftsman_types::MonotonicTime;
@@ -182,7 +183,7 @@ impl Contact {
                 return;
             }
             // Wake up periodically even without a response, because the condition may depend on the current time.
-            let _ = tokio::time::timeout(self.session_timeout / 8, news).await;
+            let _ = timeout(self.session_timeout / 8, news).await;
         }
     }
 }

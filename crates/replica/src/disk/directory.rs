@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::LogError;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::IoThreads;

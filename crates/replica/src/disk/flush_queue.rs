@@ -1,7 +1,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use raftsman_env::sync::{Condvar, Mutex, MutexGuard};
 use raftsman_types::MonotonicTime;
 
 use super::flush_pacing::{FlushPacing, JournalWrite, MAX_DEPTH};

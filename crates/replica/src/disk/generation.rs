@@ -4,7 +4,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 
 /// How much the generation rises when the broker registers. The step is large because of directories that are restored

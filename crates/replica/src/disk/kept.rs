@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{KeptPartition, LogDirectory};
 use raftsman_types::{MonotonicTime, TopicId, TopicIdPartition};
 

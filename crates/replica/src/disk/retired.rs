@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::LogDirectory;
 use raftsman_types::MonotonicTime;
 

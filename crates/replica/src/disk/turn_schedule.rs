@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use raftsman_env::sync::{Condvar, Mutex};
 use raftsman_types::MonotonicTime;
 
 /// The wait between journal rotations under load, for each log in the journal. A rotation writes at least a page and an

@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::MonotonicTime;
 
 use crate::disk::calls::{DiskCalls, PendingCall};

@@ -4,10 +4,10 @@
 //! whatever they have not written yet. Durability therefore does not depend on whether or when a writer runs.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Sender, channel};
-use std::thread::JoinHandle;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::sync::mpsc::{Sender, channel};
+use raftsman_env::thread::{self, JoinHandle};
 use raftsman_settings::node::MAX_IO_THREADS;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -72,8 +72,8 @@ impl Writers {
 
 fn start_writer() -> Writer {
     let (sender, jobs) = channel::<Job>();
-    let thread = std::thread::Builder::new().name("segment-writer".to_owned());
-    match thread.spawn(move || jobs.into_iter().for_each(|job| job())) {
+    let thread = thread::Builder::new().name("segment-writer".to_owned());
+    match thread.spawn(move || jobs.iter().for_each(|job| job())) {
         Ok(thread) => Writer::Running(sender, thread),
         Err(error) => {
             tracing::warn!("a segment writer cannot be started, so the flush thread does its work: {error}");

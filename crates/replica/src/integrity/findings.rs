@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::SegmentRepair;
 use raftsman_types::{DirectoryId, MonotonicTime, Offset, TopicIdPartition, WallTime};
 use tokio::sync::Notify;

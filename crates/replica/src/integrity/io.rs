@@ -52,11 +52,11 @@ pub(crate) struct TokioIo;
 
 impl RepairIo for TokioIo {
     fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>) {
-        tokio::task::spawn_blocking(work);
+        raftsman_env::task::spawn_blocking(work);
     }
 
     fn sleep<'a>(&self, _: &'a Core, duration: Duration) -> BoxFuture<'a, ()> {
-        Box::pin(tokio::time::sleep(duration))
+        Box::pin(raftsman_env::time::sleep(duration))
     }
 
     fn read_range<'a>(

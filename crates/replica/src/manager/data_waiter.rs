@@ -13,7 +13,7 @@ use crate::requests::waiters::{ChangedPartitions, PartitionNumbers};
 pub struct DataWaiter {
     changed: Arc<ChangedPartitions>,
     /// The references are weak, so that an idle client does not keep the files of a deleted replica open.
-    watched: HashMap<u32, Weak<Partition>, foldhash::fast::RandomState>,
+    watched: HashMap<u32, Weak<Partition>, raftsman_env::random::FastHashState>,
 }
 
 /// A handle that wakes a [`DataWaiter`] and marks one partition as changed, although no records were committed. For

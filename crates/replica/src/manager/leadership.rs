@@ -1,8 +1,8 @@
 //! Decides whether this broker may still act as a partition's leader while no controller responds.
 
 use std::sync::Arc;
-use std::time::Instant;
 
+use raftsman_env::time::Instant;
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 
 use crate::ReplicaManager;

@@ -14,6 +14,7 @@ mod writing;
 
 use std::sync::Arc;
 
+use raftsman_env::runtime::Handle;
 use raftsman_log::dir::LogDirectory;
 use raftsman_types::{BrokerEpoch, TopicIdPartition, WallTime};
 
@@ -46,7 +47,7 @@ impl ReplicaManager {
         config: ReplicaConfig,
         directories: Vec<LogDirectory>,
         link: Arc<dyn ControllerLink>,
-        runtime: tokio::runtime::Handle,
+        runtime: Handle,
     ) -> Result<ReplicaManager, OpenError> {
         let inner = startup::open(
             Threads::on(runtime, config.cleaner),

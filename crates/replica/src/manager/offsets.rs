@@ -4,8 +4,9 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
-use tokio::time::{Instant, timeout_at};
 
 use crate::partition::Partition;
 use crate::{FetchError, ListedOffset, OffsetReader, ReplicaManager};
@@ -77,7 +78,7 @@ impl ReplicaManager {
                 return Ok(listed);
             }
             let local = Arc::clone(&partition);
-            let list = tokio::task::spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
+            let list = spawn_blocking(move || local.list_offset(timestamp, reader, current_leader_epoch));
             // The blocking task is cancelled if the broker is stopping. Send the client to another broker in that case.
             let listed = list.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))?;
             // Retry if the local log start offset has moved. Local retention may then have deleted the matching record

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use raftsman_env::task::spawn_blocking;
 use raftsman_log::{ActiveProducer, Transfer};
 use raftsman_records::ConsumerLag;
 use raftsman_types::{BrokerId, Offset, TopicIdPartition};
@@ -43,7 +44,7 @@ impl ReplicaManager {
             Ok(Ok(fetched)) => return Ok(fetched),
             Ok(Err(cold)) => {
                 let partition = partition.clone();
-                let reading = tokio::task::spawn_blocking(move || partition.fetch_from_disk(read, transfer, cold));
+                let reading = spawn_blocking(move || partition.fetch_from_disk(read, transfer, cold));
                 // Awaiting the task fails if the runtime cancels it because the broker is stopping.
                 reading.await.unwrap_or(Err(FetchError::NotLeaderOrFollower))
             }

@@ -4,9 +4,9 @@ use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::time::{Instant, timeout, timeout_at};
 use raftsman_log::TransactionMarker;
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicIdPartition};
-use tokio::time::Instant;
 
 use crate::requests::waiters::await_outcome;
 use crate::{
@@ -166,18 +166,16 @@ impl ReplicaManager {
         let partition = self.replica(at);
         async move {
             let partition = partition?;
-            let moved = tokio::time::timeout_at(
-                deadline.max(Instant::now() + OWN_DISK_TIMEOUT),
-                partition.wait_for_remote_start(deleted),
-            );
+            let moved =
+                timeout_at(deadline.max(Instant::now() + OWN_DISK_TIMEOUT), partition.wait_for_remote_start(deleted));
             let tiered_start = moved.await.map_err(|_| DeleteRecordsError::TimedOut)??;
             let mut waiting = match partition.wait_for_deletion(deleted)? {
                 Ok(low_watermark) => return Ok(tiered_start.unwrap_or(low_watermark)),
                 Err(waiting) => waiting,
             };
-            let mut outcome = tokio::time::timeout_at(deadline, &mut waiting).await;
+            let mut outcome = timeout_at(deadline, &mut waiting).await;
             if outcome.is_err() && partition.is_deleted_elsewhere(deleted) {
-                outcome = tokio::time::timeout(OWN_DISK_TIMEOUT, waiting).await;
+                outcome = timeout(OWN_DISK_TIMEOUT, waiting).await;
             }
             match outcome {
                 // The wait has ended, so the low watermark reached the requested offset, `deleted.before`. It may have

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use raftsman_env::sync::{Condvar, Mutex};
 use raftsman_log::LogError;
 use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartition};
 

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::{AppendInfo, Log, TransactionMarker};
 use raftsman_records::BatchHeader;
 use raftsman_replication::{Durability, LeaderEvent};

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use raftsman_env::task::spawn_blocking;
 use raftsman_log::{ColdRead, Log, ReadData, ReadError};
 use raftsman_records::BatchHeader;
 use raftsman_replication::{IsrProposal, SubscribeRequest};
@@ -76,7 +77,7 @@ impl Partition {
         let Err(cold) = self.batch_from_memory(state, end) else { return true };
         if !std::mem::replace(&mut state.batches.is_loading, true) {
             let partition = Arc::clone(self);
-            tokio::task::spawn_blocking(move || partition.load_batch_before(end, cold));
+            spawn_blocking(move || partition.load_batch_before(end, cold));
         }
         false
     }

@@ -1,8 +1,9 @@
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex, RwLock};
+use raftsman_env::sync::{Condvar, Mutex, RwLock};
+use raftsman_env::time::Instant;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, TopicPartition, WallTime};
 

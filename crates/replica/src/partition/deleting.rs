@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::{DeletedSegments, SEGMENTS_PER_STEP};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{LeaderEpoch, Offset};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::dir::CheckpointEntry;
 use raftsman_log::{FlushTicket, GroupFlush, JournalCommit, JournalTicket, Log, LogError};
 use raftsman_replication::{FollowerEvent, LeaderEvent};

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_replication::{IsrProposal, IsrResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 use tokio::sync::Notify;

@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::{LargestTimestamp, ReadError, TimestampLookup};
 use raftsman_net::panics::contain;
 use raftsman_types::{LeaderEpoch, Offset};

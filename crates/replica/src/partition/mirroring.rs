@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::{Log, LogError, TransactionMarker};
 use raftsman_metadata::LinkState;
 use raftsman_records::{RecordBatch, patch_base_offset_and_epoch};

@@ -39,7 +39,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use parking_lot::{Mutex, RwLock};
+use raftsman_env::sync::{Mutex, RwLock};
 use raftsman_log::{FlushTicket, Log, LogError, ProducerWait};
 use raftsman_replication::SubscriptionKey;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};

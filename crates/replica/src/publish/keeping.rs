@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_log::dir::{CheckpointEntry, KeptPartition};
 use raftsman_log::{FlushTicket, Log, LogError};
 use raftsman_types::{Offset, TopicId, TopicIdPartition, TopicPartition};

@@ -17,7 +17,7 @@ pub(crate) mod removing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use parking_lot::MutexGuard;
+use raftsman_env::sync::MutexGuard;
 use raftsman_metadata::{
     BrokerRegistration, BrokerState, Durability, MetadataDelta, MetadataImage, PartitionImage, RecoveryState,
     TopicImage, features,

@@ -1,10 +1,10 @@
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_types::Offset;
 use tokio::sync::{Notify, oneshot};
-use tokio::time::Instant;
 
 use crate::AppendError;
 use crate::wakes::{run_soon, wake_soon};
@@ -64,7 +64,7 @@ pub(crate) async fn await_outcome(
     deadline: Instant,
 ) -> CommitOutcome {
     let Some(waiting) = waiting? else { return Ok(()) };
-    match tokio::time::timeout_at(deadline, waiting).await {
+    match timeout_at(deadline, waiting).await {
         Ok(Ok(outcome)) => outcome,
         // The replica was closed and dropped its waiters.
         Ok(Err(_)) => Err(AppendError::NotLeaderOrFollower),

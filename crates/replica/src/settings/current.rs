@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::LogConfig;
 use raftsman_metadata::{ConfigResource, MetadataImage, TopicImage};
 use raftsman_tiering::Policy;

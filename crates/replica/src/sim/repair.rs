@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_rpc::replica as pb;
 use raftsman_types::TopicIdPartition;
 use tokio::sync::oneshot;

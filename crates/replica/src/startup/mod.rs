@@ -11,7 +11,7 @@ pub(crate) mod resuming;
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::LogDirectory;
 use raftsman_metadata::MetadataImage;
 

@@ -2,7 +2,8 @@
 
 use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+
+use raftsman_env::thread;
 
 /// Runs `work` on all items, on `threads` threads including the calling thread. With one thread, the items are
 /// processed in order. The results are always in the order of the items.

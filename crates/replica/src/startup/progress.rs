@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::OpeningWork;
 use raftsman_types::{LogLimiter, MonotonicTime};
 

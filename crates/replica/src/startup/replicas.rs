@@ -4,7 +4,7 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, KeptPartition, LogDirectory, PartitionDirectory, Replayed};
 use raftsman_log::{FlushTicket, Log, LogConfig, LogError, LogOpening};
 use raftsman_types::{BrokerEpoch, DirectoryId, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::thread;
 use raftsman_log::dir::DirectoryError;
 use raftsman_log::fs::IoThreads;
 
@@ -40,7 +41,7 @@ pub(crate) fn reopen_paused(replicas: &Arc<Replicas>) {
         // A shutdown does not wait for the thread, because the disk may hang again.
         if !replicas.drivers.has_threads() {
             reopen();
-        } else if let Err(error) = std::thread::Builder::new().name("log-recovery".to_owned()).spawn(reopen) {
+        } else if let Err(error) = thread::Builder::new().name("log-recovery".to_owned()).spawn(reopen) {
             tracing::warn!(directory = %paused.path.display(), "cannot open the log directory again yet: {error}");
             *paused.reopen_at.lock() = Some(now + RETRY);
         }

@@ -3,9 +3,11 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::Stream;
+use raftsman_env::random::random_range;
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_net::overload::extend;
 use raftsman_rpc::replica as pb;
 use raftsman_rpc::replication::{LeaderFrameReader, replicate};
@@ -84,10 +86,10 @@ pub(crate) async fn drive(core: Arc<Core>, stream: Arc<FetchStream>) {
 /// if the wait ended early because the stream changed, for example because the leader has a new address.
 async fn wait_to_reconnect(stream: &FetchStream, backoff: Duration) -> bool {
     let interrupted = async {
-        tokio::time::sleep(MAX_UNINTERRUPTED_BACKOFF).await;
+        sleep(MAX_UNINTERRUPTED_BACKOFF).await;
         stream.changed().await;
     };
-    tokio::time::timeout(backoff.mul_f64(rand::random_range(0.5..=1.0)), interrupted).await.is_ok()
+    timeout(backoff.mul_f64(random_range(0.5..=1.0)), interrupted).await.is_ok()
 }
 
 /// Runs one connection until it ends.
@@ -124,7 +126,7 @@ async fn run_connection(
 
 async fn until(core: &Core, at: Option<MonotonicTime>) {
     match at {
-        Some(at) => tokio::time::sleep(at.since(core.now())).await,
+        Some(at) => sleep(at.since(core.now())).await,
         None => std::future::pending().await,
     }
 }
@@ -150,7 +152,7 @@ async fn connect(core: &Core, address: &LeaderAddress, frames: Frames) -> Result
         .map_err(|e| broken(&e))?;
     // Allow for one maximum-size batch beyond `frame_bytes`, because the leader never splits a batch across frames.
     let max_frame_bytes = core.config.frame_bytes + core.config.max_batch_bytes + MAX_FRAME_OVERHEAD_BYTES;
-    let replied = tokio::time::timeout(extend(timeouts.connect), replicate(channel, frames, max_frame_bytes)).await;
+    let replied = timeout(extend(timeouts.connect), replicate(channel, frames, max_frame_bytes)).await;
     match replied {
         Ok(Ok(incoming)) => Ok(incoming),
         Ok(Err(status)) => Err(ended(status)),

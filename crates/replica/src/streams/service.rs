@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures::Stream;
+use raftsman_env::runtime::boxed;
 use raftsman_metadata::Authorizer;
-use raftsman_net::runtime::boxed;
 use raftsman_rpc::replica::replication_server::Replication;
 use raftsman_rpc::replication::Server;
 use raftsman_rpc::{Authorized, replica as pb};
@@ -53,7 +53,7 @@ impl Replication for ReplicationService {
         let connection = LeaderConnection::open(&self.replicas, first)?;
         let stream = LeaderStream { frames: connection.frames() };
         // A separate task receives the acks, so that backpressure on outgoing data does not delay them.
-        tokio::spawn(boxed(async move {
+        raftsman_env::task::spawn(boxed(async move {
             while let Some(received) = incoming.message().await.transpose() {
                 match received {
                     Ok(frame) => connection.receive(frame),

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_replication::CreditWindow;
 use raftsman_types::MonotonicTime;
 

@@ -3,7 +3,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use futures::task::AtomicWaker;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::ThrottledSide;
 use raftsman_replication::Reachability;
 use raftsman_rpc::replica as pb;

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime};
 
 use super::replica::{StreamOwner, TicksStreams};

@@ -4,7 +4,8 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use futures::task::AtomicWaker;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::spawn_blocking;
 use raftsman_log::ColdRead;
 use raftsman_replication::SubscriptionKey;
 use raftsman_rpc::replica as pb;
@@ -394,7 +395,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
             return;
         }
         let send_stream = Arc::clone(self);
-        tokio::task::spawn_blocking(move || {
+        spawn_blocking(move || {
             let stays = replica.load_for_follower(&cold);
             let mut state = send_stream.state.lock();
             let Some(entry) = state.subscriptions.get_mut(&subscription) else { return };

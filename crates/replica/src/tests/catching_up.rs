@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
-use std::time::Instant;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::ConfigResource;
 use raftsman_records::split_batches;
 use raftsman_rpc::replica as pb;
@@ -91,7 +91,7 @@ impl Follower {
 #[test]
 fn a_follower_that_flushes_nothing_gets_one_window_a_tick() {
     let (_cluster, follower) = Follower::behind(2);
-    let (began, follower) = (Instant::now(), parking_lot::Mutex::new(follower));
+    let (began, follower) = (Instant::now(), raftsman_env::sync::Mutex::new(follower));
     await_condition("three windows have arrived", || {
         let mut follower = follower.lock();
         follower.receive();

@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::runtime::Runtime;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_metadata::{
@@ -19,7 +21,6 @@ use raftsman_types::{
     BrokerEpoch, BrokerId, Caller, DirectoryId, ErrorCode, IncarnationId, LeaderEpoch, PartitionEpoch, ProducerEpoch,
     ProducerId, TopicId, TopicIdPartition, Uuid,
 };
-use tokio::runtime::Runtime;
 use tonic::service::interceptor::InterceptedService;
 
 use crate::{
@@ -272,7 +273,7 @@ impl Cluster {
         if let Some(second) = self.second_directories.get(&id) {
             directories.push(formatted(Arc::clone(second), "/second".into(), id, directory_id(id, true)));
         }
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
         let mut config = ReplicaConfig::new(BrokerId(id));
         config.session_timeout = Duration::from_secs(3600);
         config.io_threads = 3;
@@ -359,7 +360,7 @@ impl Cluster {
     pub fn committed(&self, leader: i32, appended: Appended, max_wait: Duration) -> Result<(), AppendError> {
         let node = &self.nodes[&leader];
         node.runtime.block_on(async {
-            let deadline = tokio::time::Instant::now() + max_wait;
+            let deadline = raftsman_env::time::Instant::now() + max_wait;
             node.manager.await_commit(AT, appended.leader_epoch, appended.last_offset, deadline).await
         })
     }

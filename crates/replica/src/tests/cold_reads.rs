@@ -1,8 +1,8 @@
 //! Tests that reads which wait for the disk do not block the threads that serve other requests.
 
+use raftsman_env::thread::ThreadId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::thread::ThreadId;
 
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
@@ -29,7 +29,7 @@ fn restart_cold(cluster: &mut Cluster, memory: &MemoryFs, tells: bool) {
 
 /// Returns the id of the only worker thread of broker 1's runtime.
 fn worker(cluster: &Cluster) -> ThreadId {
-    cluster.block_on(1, async { tokio::spawn(async { std::thread::current().id() }).await.unwrap() })
+    cluster.block_on(1, async { raftsman_env::task::spawn(async { ThreadId::current() }).await.unwrap() })
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_fetch_waits_for_the_disk_on_another_thread() {
         let fetched = cluster.block_on(1, manager.await_fetch(AT, read)).unwrap();
         let waited = memory.waited();
         assert!(!waited.is_empty(), "the log was read from the disk");
-        assert!(!waited.contains(&std::thread::current().id()), "but not on the calling thread");
+        assert!(!waited.contains(&ThreadId::current()), "but not on the calling thread");
         assert_eq!(fetched, manager.fetch(AT, read).unwrap());
         assert_eq!((fetched.next_offset, fetched.high_watermark), (3, 3));
     }
@@ -76,7 +76,7 @@ fn a_timestamp_lookup_waits_for_the_disk_on_another_thread() {
             assert_eq!(cluster.block_on(1, lookup).unwrap(), expected);
             let waited = memory.waited();
             assert!(!is_found || !waited.is_empty(), "what is found was read from the disk");
-            assert!(!waited.contains(&std::thread::current().id()), "but not on the calling thread");
+            assert!(!waited.contains(&ThreadId::current()), "but not on the calling thread");
         }
     }
 }

@@ -18,7 +18,7 @@ fn delete(cluster: &Cluster, leader: i32, offset: Offset, max_wait: Duration) ->
     let manager = cluster.manager(leader);
     let deleted = manager.delete_records(AT, offset)?;
     cluster.block_on(leader, async {
-        let deadline = tokio::time::Instant::now() + max_wait;
+        let deadline = raftsman_env::time::Instant::now() + max_wait;
         manager.await_deletion(AT, deleted, deadline).await
     })
 }
@@ -128,7 +128,7 @@ fn a_waiting_deletion_fails_when_the_leader_changes() {
     cluster.kill(3);
     let deleted = cluster.manager(1).delete_records(AT, 1).unwrap();
     let outcome = cluster.block_on(1, async {
-        let deadline = tokio::time::Instant::now() + WAIT_TIMEOUT;
+        let deadline = raftsman_env::time::Instant::now() + WAIT_TIMEOUT;
         let mut waiting = std::pin::pin!(cluster.manager(1).await_deletion(AT, deleted, deadline));
         let waits = std::future::poll_fn(|cx| Poll::Ready(waiting.as_mut().poll(cx).is_pending())).await;
         assert!(waits, "the third one is not dead for the controller");

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::runtime::Runtime;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{MetadataDelta, MetadataImage, PartitionImage, TopicImage};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition, Uuid};
-use tokio::runtime::Runtime;
 
 use super::cluster::{AT, await_condition, batch, registration};
 use crate::{
@@ -46,7 +46,7 @@ struct Node(ReplicaManager);
 impl Rig {
     /// Creates metadata that assigns each partition to broker 1, in the given log directory.
     fn new(partitions: &[(i32, DirectoryId)]) -> Rig {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
         let image = MetadataImage { version: 1, cluster_id: Some("test".into()), ..MetadataImage::default() };
         let mut rig = Rig { place: tempfile::tempdir().unwrap(), runtime, image };
         let topic = TopicImage { id: AT.topic_id, name: "orders".into(), partitions: Default::default() };
@@ -179,7 +179,7 @@ impl Rig {
 impl Node {
     fn publish(&self, before: &MetadataImage, image: &MetadataImage) {
         self.0.publish(&MetadataDelta::between(before, image), &Arc::new(image.clone()));
-        self.0.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
+        self.0.on_controller_response(raftsman_env::time::Instant::now(), &HeartbeatOutcome::default());
     }
 
     fn append(&self, partition: i32) -> Result<i64, AppendError> {

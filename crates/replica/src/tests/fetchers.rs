@@ -15,7 +15,7 @@ fn commit_to_all(cluster: &Cluster) {
     for at in (0..PARTITIONS).map(|partition| TopicIdPartition { partition, ..AT }) {
         let leader = cluster.manager(1);
         let appended = leader.append(at, batch(&["a"]), Acks::All, AppendOrigin::Client).unwrap();
-        let deadline = tokio::time::Instant::now() + Duration::from_secs(60);
+        let deadline = raftsman_env::time::Instant::now() + Duration::from_secs(60);
         cluster.block_on(1, leader.await_commit(at, appended.leader_epoch, appended.last_offset, deadline)).unwrap();
         assert_eq!(cluster.manager(2).partition_state(at).unwrap().flushed_offset, appended.last_offset + 1);
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread::ThreadId;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use raftsman_env::sync::{Condvar, Mutex};
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::{FileSystem, OpenMode, RealFs};
 use raftsman_log::sim::MemoryFs;
@@ -96,7 +96,7 @@ fn several_threads_open_many_replicas() {
         let files = formatted(fs, &place.path().join("logs"));
         fill(&files);
 
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
         let config = ReplicaConfig { recovery_threads: threads, ..ReplicaConfig::new(BrokerId(1)) };
         let link = Arc::new(NoController::default());
         let manager = ReplicaManager::open(config, vec![files], link.clone(), runtime.handle().clone()).unwrap();
@@ -131,7 +131,7 @@ fn open_after_failed_write_back(file: &str) -> Result<ReplicaManager, OpenError>
     fs.open(Path::new("/data/others"), OpenMode::Create).unwrap().write_all_at(b"another program's data", 0).unwrap();
     fs.fail_write_back(Path::new(file)).unwrap();
 
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
     let link = Arc::new(NoController::default());
     ReplicaManager::open(ReplicaConfig::new(BrokerId(1)), vec![files], link, runtime.handle().clone())
 }
@@ -199,7 +199,7 @@ fn four_directories(fs: &MemoryFs) -> Vec<LogDirectory> {
 
 #[test]
 fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_others() {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
     let fs = MemoryFs::new();
     let files = four_directories(&fs);
     let properties = Path::new("/data/b/meta.properties");
@@ -248,7 +248,7 @@ fn of_two_copies_of_a_replica_the_first_directorys_is_used() {
     // Create an empty duplicate in `/data/a` of the replica that is in `/data/d`.
     let copy = files[3].partition_path("one", 4);
     drop(Log::open(Arc::new(fs.clone()), copy, TOPIC, LogConfig::default(), true, 0, NOW).unwrap());
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
     for ends in [1, 0] {
         let config = ReplicaConfig::new(BrokerId(1));
         let link = Arc::new(NoController::default());

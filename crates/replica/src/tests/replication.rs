@@ -44,7 +44,7 @@ fn a_consumer_finds_records_that_were_acked_by_the_leader_alone() {
     let cluster = Cluster::start(3, 2);
     for offset in 0..20 {
         assert_eq!(cluster.produce(1, Acks::Leader, &["a"]).unwrap().last_offset, offset);
-        let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
+        let deadline = raftsman_env::time::Instant::now() + Duration::from_secs(20);
         cluster.block_on(1, cluster.manager(1).wait_for_acked_commit(AT, deadline));
         let latest = cluster.manager(1).list_offset(AT, -1, Isolation::ReadUncommitted, None).unwrap();
         assert_eq!(latest.offset, offset + 1);
@@ -187,7 +187,7 @@ fn waiting_requests_fail_when_too_few_replicas_are_in_sync() {
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     cluster.kill(2);
     let appended = cluster.manager(1).append(AT, batch(&["b"]), Acks::All, AppendOrigin::Client).unwrap();
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
+    let deadline = raftsman_env::time::Instant::now() + Duration::from_secs(20);
     let waiting = cluster.manager(1).await_commit(AT, appended.leader_epoch, appended.last_offset, deadline);
     cluster.controller.fence(&[2]);
     assert_eq!(cluster.block_on(1, waiting), Err(AppendError::NotEnoughReplicasAfterAppend));
@@ -199,13 +199,13 @@ fn waiting_requests_fail_when_the_leader_changes() {
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     cluster.kill(2);
     let appended = cluster.produce(1, Acks::Leader, &["b"]).unwrap();
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
+    let deadline = raftsman_env::time::Instant::now() + Duration::from_secs(20);
     let waiting = cluster.manager(1).await_commit(AT, appended.leader_epoch, appended.last_offset, deadline);
     let mut reader = DataWaiter::default();
     reader.watch(cluster.manager(1), AT, 0);
     cluster.controller.elect(2, &[2]);
     assert_eq!(cluster.block_on(1, waiting), Err(AppendError::NotLeaderOrFollower));
-    cluster.block_on(1, async { tokio::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
+    cluster.block_on(1, async { raftsman_env::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
     assert_eq!(cluster.state(1).role, ReplicaRole::Follower);
     assert_eq!(cluster.produce(1, Acks::Leader, &["c"]), Err(AppendError::NotLeaderOrFollower));
     assert_eq!(
@@ -220,7 +220,7 @@ fn a_follower_serves_committed_records_to_consumers_that_prefer_it() {
     let mut reader = DataWaiter::default();
     reader.watch(cluster.manager(2), AT, 0);
     cluster.produce(1, Acks::All, &["a"]).unwrap();
-    cluster.block_on(2, async { tokio::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
+    cluster.block_on(2, async { raftsman_env::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
     let fetch = |broker, fetch_offset, allows_follower| {
         let read = FetchRead {
             fetch_offset,
@@ -248,9 +248,9 @@ fn a_long_poll_is_woken_by_a_commit() {
     let cluster = Cluster::start(3, 2);
     let mut reader = DataWaiter::default();
     reader.watch(cluster.manager(1), AT, 0);
-    assert!(cluster.block_on(1, async { tokio::time::timeout(SHORT, reader.woken()).await }).is_err());
+    assert!(cluster.block_on(1, async { raftsman_env::time::timeout(SHORT, reader.woken()).await }).is_err());
     cluster.produce(1, Acks::All, &["a"]).unwrap();
-    cluster.block_on(1, async { tokio::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
+    cluster.block_on(1, async { raftsman_env::time::timeout(Duration::from_secs(20), reader.woken()).await }).unwrap();
 }
 
 #[test]
@@ -303,7 +303,7 @@ fn short_sessions(config: &mut ReplicaConfig) {
 /// Asserts that the leader keeps accepting records for several session timeouts. Single requests may fail: without a
 /// controller, the leader needs its followers to confirm that it still leads, and on a busy machine they may be late.
 fn assert_goes_on(cluster: &Cluster) {
-    let (began, taken) = (std::time::Instant::now(), std::cell::Cell::new(0));
+    let (began, taken) = (raftsman_env::time::Instant::now(), std::cell::Cell::new(0));
     await_condition("records are taken, session after session", || {
         taken.set(taken.get() + i32::from(cluster.produce(1, Acks::All, &["a"]).is_ok()));
         began.elapsed() > 4 * SHORT_SESSION && taken.get() > 20
@@ -336,7 +336,7 @@ fn a_leader_continues_without_controllers_while_all_possible_successors_follow()
     assert_eq!(listed, Err(FetchError::NotLeaderOrFollower));
     assert!(cluster.manager(1).has_lost_leadership(AT));
     await_condition("it leads again", || {
-        cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
+        cluster.manager(1).on_controller_response(raftsman_env::time::Instant::now(), &HeartbeatOutcome::default());
         cluster.produce(1, Acks::Leader, &["a"]).is_ok()
     });
 }
@@ -347,7 +347,7 @@ fn without_unclean_elections_a_leader_does_not_need_followers_outside_the_isr() 
     cluster.kill(3);
     cluster.controller.fence(&[3]);
     let response = HeartbeatOutcome { unclean_leader_election: Some(false), ..HeartbeatOutcome::default() };
-    assert!(cluster.manager(1).on_controller_response(std::time::Instant::now(), &response));
+    assert!(cluster.manager(1).on_controller_response(raftsman_env::time::Instant::now(), &response));
     await_end_of_contact(&cluster);
     assert_goes_on(&cluster);
 }
@@ -359,9 +359,11 @@ fn a_single_replica_leads_until_it_learns_that_it_was_replaced() {
     cluster.produce(1, Acks::All, &["a"]).unwrap();
     // The controller has fenced the broker, and the metadata here does not show it yet.
     let fenced = HeartbeatOutcome { fenced: true, ..HeartbeatOutcome::default() };
-    assert!(!cluster.manager(1).on_controller_response(std::time::Instant::now(), &fenced));
+    assert!(!cluster.manager(1).on_controller_response(raftsman_env::time::Instant::now(), &fenced));
     assert_eq!(cluster.produce(1, Acks::Leader, &["b"]), Err(AppendError::NotLeaderOrFollower));
-    assert!(cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default()));
+    assert!(
+        cluster.manager(1).on_controller_response(raftsman_env::time::Instant::now(), &HeartbeatOutcome::default())
+    );
     cluster.produce(1, Acks::Leader, &["b"]).unwrap();
     cluster.manager(1).on_deposed();
     assert_eq!(cluster.produce(1, Acks::Leader, &["c"]), Err(AppendError::NotLeaderOrFollower));
@@ -392,7 +394,7 @@ fn without_controllers_no_final_errors_are_sent() {
     // get a retriable one, because a new leader may already exist and have the records that broker 1 lacks.
     assert_eq!((append(), beyond()), (ErrorCode::NotLeaderOrFollower, ErrorCode::NotLeaderOrFollower));
     await_condition("it is sure again", || {
-        manager.on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
+        manager.on_controller_response(raftsman_env::time::Instant::now(), &HeartbeatOutcome::default());
         (append(), beyond()) == (ErrorCode::OutOfOrderSequenceNumber, ErrorCode::OffsetOutOfRange)
     });
 }
@@ -403,7 +405,7 @@ fn waiting_producers_get_an_error_when_the_controller_is_lost() {
     cluster.kill(2);
     let appended = std::cell::OnceCell::new();
     await_condition("an append within a session", || {
-        cluster.manager(1).on_controller_response(std::time::Instant::now(), &HeartbeatOutcome::default());
+        cluster.manager(1).on_controller_response(raftsman_env::time::Instant::now(), &HeartbeatOutcome::default());
         let tried = cluster.manager(1).append(AT, batch(&["a"]), Acks::All, AppendOrigin::Client);
         tried.is_ok_and(|tried| appended.set(tried).is_ok())
     });

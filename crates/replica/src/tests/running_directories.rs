@@ -44,7 +44,7 @@ fn cluster() -> (Cluster, MemoryFs) {
 
 fn append(cluster: &Cluster, leader: i32, at: TopicIdPartition, value: &str) -> Result<Appended, AppendError> {
     let appended = cluster.manager(leader).append(at, batch(&[value]), Acks::All, AppendOrigin::Client)?;
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(20);
+    let deadline = raftsman_env::time::Instant::now() + Duration::from_secs(20);
     let committed = cluster.manager(leader).await_commit(at, appended.leader_epoch, appended.last_offset, deadline);
     cluster.block_on(leader, committed).map(|()| appended)
 }

@@ -1,7 +1,8 @@
 //! Throttled replication (KIP-73) over real streams.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResource, ThrottledSide};
 use raftsman_types::BrokerId;
 

@@ -1,10 +1,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::ConfigResource;
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId};
-use tokio::time::Instant;
 
 use super::cluster::{AT, Cluster};
 use crate::{

@@ -1,13 +1,15 @@
 use std::error::Error;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use raftsman_broker::config::RemoteConfig;
 use raftsman_broker::deletion::DeletionGuard;
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::BACKUP_FAILING;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::{Instant, sleep, system_time};
 use raftsman_metadata::{BrokerRegistration, MetadataImage, features};
 use raftsman_tiering::{BucketError, SnapshotName};
 use raftsman_types::WallTime;
@@ -47,7 +49,7 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
         // A clone of this cluster gets a different delay, and so different snapshot names.
         let delay = u64::from(remote.writer_id) % (interval_ms.unsigned_abs() / 32).clamp(1, 5000);
         let pause = schedule::next_check(began, interval_ms).0.abs_diff(began.0) + delay;
-        tokio::time::sleep(Duration::from_millis(pause)).await;
+        sleep(Duration::from_millis(pause)).await;
         let (image, health) = (broker.state().metadata.load(), broker.health());
         let rank = image.brokers.keys().filter(|id| image.is_active(**id)).position(|id| *id == health.node_id);
         status.set_expected(rank.is_some());
@@ -116,7 +118,7 @@ impl Uploader<'_> {
             return Ok(());
         }
         let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
-        let bytes = tokio::task::spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
+        let bytes = spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
         // Delete immediately before the upload, so that no copier takes the freed space if object storage is full.
         let delay_ms = if deletion.may_delete_objects() { millis(self.remote.delete_delay) } else { i64::MAX };
         let expired = self.ages.expired(generation, delay_ms);
@@ -173,7 +175,7 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
         format!("Set it on all brokers. To give up all backups, remove `{cluster_id}/backups/` from the bucket");
     config.conditions.raise("interval", Condition::new(&BACKUP_FAILING, message).with_remedy(remedy));
     loop {
-        tokio::time::sleep(RELIST_INTERVAL).await;
+        sleep(RELIST_INTERVAL).await;
         if SnapshotName::list(&*remote.bucket, &cluster_id).await.is_ok_and(|names| names.is_empty()) {
             return config.conditions.clear(&BACKUP_FAILING, "interval");
         }
@@ -181,7 +183,7 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
 }
 
 fn now() -> WallTime {
-    SystemTime::now().into()
+    system_time().into()
 }
 
 fn millis(duration: Duration) -> i64 {

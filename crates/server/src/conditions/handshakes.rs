@@ -1,10 +1,10 @@
 //! TLS handshakes that keep failing because of a certificate that the node has no copy of.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::HANDSHAKES_FAILING;
+use raftsman_env::time::Instant;
 use raftsman_net::{CertificateFailure, NetworkMetrics};
 use raftsman_types::listed;
 

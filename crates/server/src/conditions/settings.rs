@@ -8,6 +8,7 @@ use raftsman_broker::cluster::MetadataCache;
 use raftsman_conditions::table::{SETTING_IGNORED, SETTING_NOT_APPLIED};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::{ServerConfig, Source, Warning};
+use raftsman_env::time::sleep;
 use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::{ConfigKey, ConfigUpdate, MissingProtection, Synonym, TopicConfig, node};
 use raftsman_types::BrokerId;
@@ -46,7 +47,7 @@ pub(crate) async fn follow(conditions: &NodeConditions, config: &ServerConfig, m
         let ignored = values.ignored(&images.borrow_and_update().clone());
         ignored.iter().filter(|it| !logged.contains(*it)).for_each(|it| tracing::warn!("{}", it.message));
         logged = ignored;
-        tokio::time::sleep(MIN_LOG_INTERVAL).await;
+        sleep(MIN_LOG_INTERVAL).await;
         if images.changed().await.is_err() {
             return;
         }

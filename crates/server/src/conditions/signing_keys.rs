@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_conditions::table::{SIGNING_KEYS_MISSING, SIGNING_KEYS_STALE};
 use raftsman_conditions::{Condition, NodeConditions};
+use raftsman_env::time::Instant;
 use raftsman_net::{KeyFailure, ListenerSecurity};
 
 /// How long the first fetch may take.

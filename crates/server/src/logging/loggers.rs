@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use parking_lot::Mutex;
 use raftsman_broker::config::{LogLevel, Loggers, NoSuchLogger};
+use raftsman_env::sync::Mutex;
 use tracing_subscriber::EnvFilter;
 
 use super::directives;

@@ -2,9 +2,10 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::mem::discriminant;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, Denial};
 use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 

@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
+use raftsman_env::runtime::{Runtime, boxed, multi_thread};
+use raftsman_env::time::{Instant, sleep, timeout, timeout_at};
 use raftsman_net::listener::ListeningSocket;
-use raftsman_net::runtime::{block_on, boxed, multi_thread};
 use raftsman_net::{Security, connector, endpoint, join_host_port, root_cause};
 use raftsman_rpc::takeover::takeover_client::TakeoverClient;
 use raftsman_rpc::takeover::verdict::Verdict;
 use raftsman_rpc::takeover::{KafkaSnapshot, Running};
 use raftsman_takeover::agreement::{Direction, Report, Stage};
 use raftsman_takeover::kraft::Position;
-use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::barrier_service::BarrierService;
 use super::wait_reasons::{Delay, WaitReasons};
@@ -74,13 +73,13 @@ impl BarrierClient {
         let others = config.controller_endpoints().into_iter().chain(further).filter(|it| Some(it) != own.as_ref());
         for address in others.map(|(host, port)| join_host_port(&host, port)).collect::<BTreeSet<_>>() {
             let ask = remote(&address, &security.to_controllers)?;
-            tokio::spawn(boxed(repeat(address, report.subscribe(), sender.clone(), ask)));
+            raftsman_env::task::spawn(boxed(repeat(address, report.subscribe(), sender.clone(), ask)));
         }
         let mut clients = None;
         if let Some((barrier_service, socket)) = controller {
             clients = Some(barrier_service.clone().serve(config, security, socket)?);
             let ask = move |report| std::future::ready(Ok(barrier_service.on_report(report)));
-            tokio::spawn(boxed(repeat(String::new(), report.subscribe(), sender, ask)));
+            raftsman_env::task::spawn(boxed(repeat(String::new(), report.subscribe(), sender, ask)));
         }
         drop(entered);
         Ok(BarrierClient { runtime, report, responses, wait_reasons: WaitReasons::new(), clients })
@@ -102,7 +101,7 @@ impl BarrierClient {
         let deadline = max_wait.map(|max_wait| Instant::now() + max_wait);
         loop {
             let responses = &mut self.responses;
-            let response = block_on(&self.runtime, async {
+            let response = self.runtime.block_on(async {
                 match deadline {
                     Some(deadline) => timeout_at(deadline, responses.recv()).await.ok(),
                     None => Some(responses.recv().await),
@@ -141,7 +140,7 @@ impl BarrierClient {
 
     pub fn linger(&self) {
         if self.clients.is_some() {
-            block_on(&self.runtime, async { sleep(LINGER).await });
+            self.runtime.block_on(async { sleep(LINGER).await });
         }
     }
 }

@@ -2,16 +2,16 @@
 //! its own included.
 
 use std::sync::Arc;
-use std::time::Instant;
 
-use parking_lot::{Mutex, MutexGuard};
 use raftsman_conditions::NodeConditions;
 use raftsman_config::ServerConfig;
 use raftsman_controller::KafkaClients;
+use raftsman_env::runtime::boxed;
+use raftsman_env::sync::{Mutex, MutexGuard};
+use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::ControllerLimiter;
 use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
-use raftsman_net::runtime::boxed;
 use raftsman_rpc::Authorized;
 use raftsman_rpc::takeover::takeover_server::{Takeover, TakeoverServer};
 use raftsman_rpc::takeover::verdict::Verdict;
@@ -92,11 +92,7 @@ impl BarrierService {
         let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
         let serving =
             serve_controller(acceptor, limiter, routes, Some((clients.threads.clone(), clients.security.clone())));
-        tokio::spawn(boxed(async move {
-            if let Err(error) = serving.await {
-                tracing::error!("takeover: the controller's listener has ended: {error}");
-            }
-        }));
+        raftsman_env::task::spawn(boxed(serving));
         Ok(clients)
     }
 }

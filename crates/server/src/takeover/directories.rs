@@ -11,6 +11,7 @@ use std::{fs, io};
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::METADATA_DIRECTORIES;
+use raftsman_env::random::random;
 use raftsman_log::StateFile;
 use raftsman_log::dir::{CleanShutdown, DirectoryError, Handover, LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
@@ -261,8 +262,7 @@ impl NodeDirectories {
             let marked = MetaProperties {
                 cluster_id: Some(cluster_id.to_owned()),
                 node_id: self.node_id,
-                directory_id: has_ids
-                    .then(|| directory_id.unwrap_or_else(|| DirectoryId(Uuid::from_random(rand::random())))),
+                directory_id: has_ids.then(|| directory_id.unwrap_or_else(|| DirectoryId(Uuid::from_random(random())))),
                 has_joined: handover.is_some() && entry.has_joined(),
                 handover,
             };

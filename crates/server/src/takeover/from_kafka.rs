@@ -8,7 +8,6 @@ use raftsman_controller::{Controller, QuorumNode, StoppedController};
 use raftsman_log::dir::Handover;
 use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataImage, MetadataRecord};
 use raftsman_net::listener::ListeningSocket;
-use raftsman_net::runtime::block_on;
 use raftsman_rpc::takeover::Running;
 use raftsman_settings::node as setting;
 use raftsman_takeover::agreement::{Barrier, Direction, FirstMember, Report, Stage};
@@ -172,7 +171,9 @@ impl FromKafka {
                         .store
                         .as_mut()
                         .ok_or_else(|| TakeoverError::of("a broker was told to form the cluster"))?;
-                    block_on(barrier_client.runtime(), store.form(&image, voters))
+                    barrier_client
+                        .runtime()
+                        .block_on(store.form(&image, voters))
                         .map_err(TakeoverError::at(&self.directories.metadata_directory()))?;
                     findings.losses.iter().for_each(|loss| tracing::warn!("takeover: {loss}"));
                     let partitions: usize = image.topics.values().map(|topic| topic.partitions.len()).sum();

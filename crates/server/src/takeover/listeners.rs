@@ -7,8 +7,8 @@ use std::sync::Arc;
 use raftsman_broker::cluster::{MetadataCache, MetadataCredentials};
 use raftsman_broker::config::altered_stores;
 use raftsman_config::{ServerConfig, is_generated, sasl_differences, tls_settings, trial_credentials};
+use raftsman_env::runtime::current_thread;
 use raftsman_metadata::MetadataImage;
-use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_net::{ClientAuth, Mechanism, SaslCredentials, SaslServer, SecurityProtocol, TlsSide};
 use raftsman_sasl::{salt_password, scram_credential};
 use raftsman_settings::node::TAKEOVER_CLIENTS_VERIFIED;
@@ -154,7 +154,7 @@ fn authenticate(
     metadata.publish(Arc::new(image));
     let credentials = MetadataCredentials::new(metadata, token_key(&config.settings));
     let runtime = current_thread().build().map_err(|error| error.to_string())?;
-    block_on(&runtime, sasl.check_authentication(auth, &credentials))
+    runtime.block_on(sasl.check_authentication(auth, &credentials))
 }
 
 fn tls_obstacles(

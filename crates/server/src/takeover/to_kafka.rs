@@ -1,12 +1,13 @@
 //! `raftsman takeover --back`: rolls a stopped node back to Kafka, together with all others.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, LastState};
+use raftsman_env::runtime::current_thread;
+use raftsman_env::time::system_time;
 use raftsman_log::dir::Handover;
-use raftsman_net::runtime::{block_on, current_thread};
 use raftsman_rpc::takeover::KafkaSnapshot;
 use raftsman_settings::node as setting;
 use raftsman_takeover::agreement::{Barrier, Direction, Report, Stage};
@@ -105,7 +106,7 @@ fn last_state(
     let store =
         Controller::open(&node::controller(config, security, directories, cluster_id)?).map_err(TakeoverError::of)?;
     let runtime = current_thread().build().map_err(TakeoverError::of)?;
-    let last = block_on(&runtime, store.last_state()).map_err(TakeoverError::at(&directories.metadata_directory()))?;
+    let last = runtime.block_on(store.last_state()).map_err(TakeoverError::at(&directories.metadata_directory()))?;
     Ok(last.filter(|last| last.image.cluster_id.is_some()))
 }
 
@@ -137,7 +138,7 @@ fn barrier_service(
         directory_id: voter.directory_id,
         endpoints: vec![(config.listeners.of_controllers.clone(), voter.host.clone(), voter.port)],
     });
-    let now = WallTime::from(SystemTime::now());
+    let now = WallTime::from(system_time());
     let exported = export(&image, ExportOptions { voters: &in_log.collect::<Vec<_>>(), may_upgrade, now });
     let exported =
         exported.map_err(|error| TakeoverError(format!("the metadata does not fit Kafka's records: {error}")))?;

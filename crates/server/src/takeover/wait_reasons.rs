@@ -1,8 +1,9 @@
 //! Explains in the log which nodes a takeover is waiting for.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_takeover::agreement::{Direction, Report, Stage};
 use raftsman_types::WaitLog;
 

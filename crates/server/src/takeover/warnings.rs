@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use tracing::field::Field;
 use tracing::{Event, Level};
 use tracing_subscriber::layer::{Context, SubscriberExt};

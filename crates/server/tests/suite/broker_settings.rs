@@ -24,7 +24,7 @@ async fn refuses_connections(address: &str) -> bool {
 
 async fn until_rejected(address: &str, rejected: bool) {
     let wait = async { while refuses_connections(address).await != rejected {} };
-    tokio::time::timeout(WAIT_TIMEOUT, wait).await.expect("the limit of connections changes");
+    raftsman_env::time::timeout(WAIT_TIMEOUT, wait).await.expect("the limit of connections changes");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -53,7 +53,7 @@ fn start(
 
 async fn ready(node: Result<ServerHandle, StartError>) -> ServerHandle {
     let node = node.unwrap();
-    tokio::time::timeout(WAIT_TIMEOUT, node.wait_ready()).await.unwrap().unwrap();
+    raftsman_env::time::timeout(WAIT_TIMEOUT, node.wait_ready()).await.unwrap().unwrap();
     node
 }
 
@@ -83,11 +83,11 @@ async fn until_connected(node: &ServerHandle, listener: &str, security: Security
         loop {
             match connect(node, listener, security.clone()).await {
                 Ok(client) => return client,
-                Err(_) => tokio::time::sleep(std::time::Duration::from_millis(100)).await,
+                Err(_) => raftsman_env::time::sleep(std::time::Duration::from_millis(100)).await,
             }
         }
     };
-    tokio::time::timeout(WAIT_TIMEOUT, trying).await.expect("the new certificate is served")
+    raftsman_env::time::timeout(WAIT_TIMEOUT, trying).await.expect("the new certificate is served")
 }
 
 async fn set_keystore(client: &Client, listener: &str, path: &str) -> AlterConfigsResourceResponse {
@@ -99,7 +99,7 @@ async fn set_keystore(client: &Client, listener: &str, path: &str) -> AlterConfi
 }
 
 async fn stop(node: ServerHandle) {
-    tokio::task::spawn_blocking(move || node.shutdown(false)).await.unwrap();
+    raftsman_env::task::spawn_blocking(move || node.shutdown(false)).await.unwrap();
 }
 
 #[tokio::test]

@@ -123,10 +123,10 @@ impl Topics {
 async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
     let wait = async {
         while !holds().await {
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            raftsman_env::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    tokio::time::timeout(WAIT_TIMEOUT, wait).await.expect(what);
+    raftsman_env::time::timeout(WAIT_TIMEOUT, wait).await.expect(what);
 }
 
 /// Whether the file system can preallocate space for a file.

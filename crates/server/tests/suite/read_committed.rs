@@ -58,7 +58,7 @@ async fn values(node: &Node, read_committed: bool) -> Vec<String> {
             }
         }
     };
-    tokio::time::timeout(WAIT_TIMEOUT, read).await.unwrap();
+    raftsman_env::time::timeout(WAIT_TIMEOUT, read).await.unwrap();
     values
 }
 

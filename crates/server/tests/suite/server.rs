@@ -26,7 +26,7 @@ fn single(directory: &Path) -> ServerConfig {
 
 fn wait_ready(node: &ServerHandle) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { tokio::time::timeout(SOON, node.wait_ready()).await }).unwrap().unwrap();
+    runtime.block_on(async { raftsman_env::time::timeout(SOON, node.wait_ready()).await }).unwrap().unwrap();
 }
 
 fn meta_properties(directory: &Path) -> String {

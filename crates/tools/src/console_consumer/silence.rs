@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use raftsman_client::{Client, OffsetAt};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_settings::syntax::similar;
 use raftsman_types::TopicPartition;
 use tokio::task::JoinHandle;

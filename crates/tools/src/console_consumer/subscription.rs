@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_client::{Client, ClientError};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_types::TopicPartition;
 use tokio::sync::watch;
 

@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use raftsman_client::{Client, ClientError, ClientOptions};
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
 
 use crate::failure::{Failure, is_tls_failure, is_unknown_host};
 use crate::output::complain;

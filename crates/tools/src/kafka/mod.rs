@@ -46,5 +46,5 @@ pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, 
         crate::saved_credentials::finish_renewal().await;
         result
     };
-    raftsman_net::runtime::run(work).map_err(Failure::system("cannot start a runtime"))?
+    raftsman_env::runtime::run(work).map_err(Failure::system("cannot start a runtime"))?
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raftsman_client::{Client, describe_unserved};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
 use raftsman_types::TopicPartition;
 
 use crate::failure::Failure;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftsman_env::task::spawn_blocking;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
@@ -37,7 +38,7 @@ pub async fn handle(
             asked.iter().map(one).collect()
         };
         // `move_replica` creates files, so it runs on a blocking thread. The task fails only if the broker is stopping.
-        tokio::task::spawn_blocking(moving).await.unwrap_or_else(|_| vec![ErrorCode::KafkaStorageError; wanted.len()])
+        spawn_blocking(moving).await.unwrap_or_else(|_| vec![ErrorCode::KafkaStorageError; wanted.len()])
     } else {
         vec![ErrorCode::ClusterAuthorizationFailed; wanted.len()]
     };

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message as _;
+use raftsman_env::time::Instant;
 use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, check_user_groups};
 use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_protocol::{Message, Reader, Request, Str, Writer};
@@ -13,7 +14,6 @@ use raftsman_rpc::controller::administer_request::Operation;
 use raftsman_rpc::controller::{ForwardRequest, OperationResult};
 use raftsman_rpc::{MAX_CONTROLLER_REQUEST_BYTES, caller_to_pb};
 use raftsman_types::{Caller, ErrorCode};
-use tokio::time::Instant;
 
 use crate::api::{CloseReason, Context, Node};
 use crate::cluster::{ControllerClient, ForwardOutcome};

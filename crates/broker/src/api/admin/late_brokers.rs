@@ -9,13 +9,13 @@ use std::time::Duration;
 use futures::future::join_all;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::TASK_FAILING;
+use raftsman_env::time::sleep;
 use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use raftsman_types::{BrokerId, Caller};
-use tokio::time::sleep;
 
 use super::auto_topics::{CREATE_TIMEOUT, new_topic};
 use super::forward::{Forwarded, ask};

@@ -33,7 +33,7 @@ pub(super) async fn describe(ctx: &Context<impl Node>, timeout_ms: i32) -> Vec<D
 /// no resource. The node gets two thirds of the time for its own checks.
 pub(super) async fn relay(ctx: &Context, node: BrokerId, timeout_ms: i32) -> DescribeIntegrityResponse {
     let request = DescribeIntegrityRequest { conditions_timeout_ms: (timeout_ms / 3 * 2).max(1), ..Default::default() };
-    let failure = match tokio::time::timeout(timeout(timeout_ms), ask(ctx, node, &request)).await {
+    let failure = match raftsman_env::time::timeout(timeout(timeout_ms), ask(ctx, node, &request)).await {
         Ok(Ok(response)) if response.has_conditions => {
             return DescribeIntegrityResponse {
                 conditions: select(response.conditions.into_iter(), node, |condition| is_visible(ctx, condition)),
@@ -66,7 +66,7 @@ async fn ask(
         return state.peers.ask_registered(node, request).await.map_err(|error| error.to_string());
     }
     let described =
-        tokio::time::timeout(timeout(request.conditions_timeout_ms) / 2, state.controller.describe_quorum());
+        raftsman_env::time::timeout(timeout(request.conditions_timeout_ms) / 2, state.controller.describe_quorum());
     let addresses = match described.await {
         Ok(Ok(quorum)) => {
             let member = quorum.members.iter().find(|member| member.node_id == node.0);

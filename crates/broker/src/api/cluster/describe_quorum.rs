@@ -1,8 +1,9 @@
 //! DescribeQuorum (key 55, KIP-595, KIP-836): the leader and members of the metadata quorum, and
 //! how far each member has replicated.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
+use raftsman_env::time::system_time;
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_quorum::{
@@ -128,7 +129,7 @@ fn controller(member: &QuorumMember, quorum: &DescribeQuorumReply, now_ms: i64) 
 
 /// The current Unix time in milliseconds, or 0 if the clock is set before 1970.
 fn now_ms() -> i64 {
-    WallTime::from(SystemTime::now()).0
+    WallTime::from(system_time()).0
 }
 
 fn version(version: u64) -> i64 {

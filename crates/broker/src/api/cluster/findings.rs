@@ -1,6 +1,7 @@
 //! The findings of DescribeIntegrity, from which `raftsman health` of release 0.5.0 learns the conditions of queues.
 
 use raftsman_conditions::table::QUEUE_BLOCKED;
+use raftsman_env::task::spawn_blocking;
 use raftsman_protocol::messages::describe_integrity::DescribedFinding;
 
 use crate::api::authorize::{Operation, Resource};
@@ -12,7 +13,7 @@ const MAX_LISTED: usize = 10;
 
 pub(super) async fn describe(ctx: &Context) -> Result<Vec<DescribedFinding>, CloseReason> {
     let state = ctx.state.clone();
-    let collecting = tokio::task::spawn_blocking(move || of_queues(&state));
+    let collecting = spawn_blocking(move || of_queues(&state));
     let mut findings =
         collecting.await.map_err(|error| CloseReason::because(format!("cannot check the partitions: {error}")))?;
     findings.sort_by(|a, b| a.message.cmp(&b.message));

@@ -1,10 +1,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId};
-use tokio::time::Instant;
 
 use crate::api::Context;
 
@@ -45,7 +45,7 @@ pub(crate) async fn await_fresh_leaders(ctx: &Context, topics: &[(Option<Str>, T
         // Losing the connection to a leader does not change the image, so it does not end this wait. Wake up once after
         // `LOSS_DETECTION_WAIT` to check for such a loss.
         let next_look = if asked_at.elapsed() < LOSS_DETECTION_WAIT { LOSS_DETECTION_WAIT } else { limit };
-        if let Ok(Ok(())) = tokio::time::timeout_at(asked_at + next_look, images.changed()).await {
+        if let Ok(Ok(())) = timeout_at(asked_at + next_look, images.changed()).await {
             image = images.borrow_and_update().clone();
         }
     }

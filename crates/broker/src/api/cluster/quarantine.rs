@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use raftsman_env::task::spawn_blocking;
 use raftsman_log::PagePosition;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_quarantine::{
@@ -65,7 +66,7 @@ pub async fn read(
     let from = PagePosition { segment: request.segment, position: request.position.max(0) as u64 };
     let replicas = ctx.state.replicas.clone();
     let read = move || replicas.read_quarantine(&request.topic, Path::new(&*request.path), from);
-    Ok(match tokio::task::spawn_blocking(read).await {
+    Ok(match spawn_blocking(read).await {
         Ok(Some(Ok(page))) => ReadQuarantineResponse {
             corrupt_bytes: page.corrupt_bytes as i64,
             batches: page.batches.into(),

@@ -40,7 +40,7 @@ pub async fn handle(
     let at = TopicIdPartition { topic_id, partition };
     ctx.audit(|| format!("skip corrupt records of {topic}-{partition} at offsets {start_offset}-{}", end_offset - 1));
     // The repair runs in a separate task, so that closing the connection does not cancel it.
-    let skipping = tokio::spawn(async move { replicas.skip_corrupt(at, start_offset..end_offset).await });
+    let skipping = raftsman_env::task::spawn(async move { replicas.skip_corrupt(at, start_offset..end_offset).await });
     let Ok(outcome) = skipping.await else {
         return Ok(failure(ErrorCode::BrokerNotAvailable, "The broker is stopping.".to_owned()));
     };

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use raftsman_env::random::random;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::get_telemetry_subscriptions::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse,
@@ -24,7 +25,7 @@ pub async fn subscriptions(
     _version: i16,
 ) -> Result<GetTelemetrySubscriptionsResponse, CloseReason> {
     let known = Some(request.client_instance_id).filter(|id| !id.is_zero());
-    let client = client(ctx, known.unwrap_or_else(|| Uuid::from_random(rand::random())));
+    let client = client(ctx, known.unwrap_or_else(|| Uuid::from_random(random())));
     let wanted = Subscription::of(&ctx.state.metadata.load(), &client);
     Ok(GetTelemetrySubscriptionsResponse {
         client_instance_id: known.unwrap_or_else(|| client.first_id(&wanted)),

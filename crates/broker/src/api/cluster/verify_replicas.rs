@@ -1,6 +1,7 @@
 //! VerifyReplicas: one step of `raftsman verify`. Checks the integrity of each requested replica from a given offset,
 //! and returns the offset at which the next request continues.
 
+use raftsman_env::task::spawn_blocking;
 use raftsman_protocol::messages::verify_replicas::{
     ConsumerView, HashedRecord, OpenTransaction, VerifiableReplica, VerifiedReplica, VerifyReplicasRequest,
     VerifyReplicasResponse,
@@ -25,7 +26,7 @@ pub async fn handle(
     let steps: Vec<VerifyStep> = request.replicas.iter().take(MAX_REPLICAS).map(step).collect();
     let rate = u64::try_from(request.bytes_per_second).map_or(u64::MAX, |rate| rate.max(MIN_BYTES_PER_SECOND));
     let replicas = ctx.state.replicas.clone();
-    Ok(match tokio::task::spawn_blocking(move || replicas.verify(&steps, rate, request.describe_only)).await {
+    Ok(match spawn_blocking(move || replicas.verify(&steps, rate, request.describe_only)).await {
         Ok(results) => {
             VerifyReplicasResponse { replicas: results.into_iter().map(describe).collect(), ..Default::default() }
         }

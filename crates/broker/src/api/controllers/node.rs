@@ -1,8 +1,8 @@
 use std::sync::{Arc, OnceLock};
 
+use raftsman_env::runtime::Handle;
 use raftsman_protocol::ApiKey;
 use raftsman_types::{BrokerId, IncarnationId, Uuid};
-use tokio::runtime::Handle;
 
 use super::APIS;
 use crate::api::Node;

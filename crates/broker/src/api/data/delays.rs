@@ -5,11 +5,11 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_log::Transfer;
 use raftsman_records::BatchHeader;
 use raftsman_replica::{FetchError, FetchRead, Fetched};
 use raftsman_types::TopicIdPartition;
-use tokio::time::Instant;
 
 use crate::api::Context;
 

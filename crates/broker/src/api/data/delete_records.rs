@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopicResult,
 };
 use raftsman_types::{ErrorCode, Offset, TopicIdPartition, is_internal_topic};
-use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::data::list_offsets::COMMIT_TIMEOUT;

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
     ListOffsetsTopicResponse,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
-use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;
@@ -163,7 +164,7 @@ async fn list_segments(
     let max_offsets = usize::try_from(asked.max_num_offsets).unwrap_or(0).min(MAX_OLD_STYLE_OFFSETS);
     let replicas = ctx.state.replicas.clone();
     let timestamp = asked.timestamp;
-    let listing = tokio::task::spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, max_offsets));
+    let listing = spawn_blocking(move || replicas.list_segment_offsets(at, timestamp, max_offsets));
     // The blocking task is cancelled only if the broker is stopping.
     let listed = listing.await.map_err(|_| ErrorCode::NotLeaderOrFollower)?;
     listed.map_err(|error| error_for_version(0, error.error_code()))

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
     OffsetForLeaderTopicResult,
 };
 use raftsman_types::{ErrorCode, LeaderEpoch, TopicIdPartition};
-use tokio::time::Instant;
 
 use crate::api::authorize::{Operation, Resource};
 use crate::api::metadata_lag::await_metadata;

@@ -4,6 +4,8 @@ use std::hash::Hash;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use raftsman_env::task::yield_now;
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, ProduceRequest,
@@ -11,7 +13,6 @@ use raftsman_protocol::messages::produce::{
 };
 use raftsman_records::{BatchHeader, Compression};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
-use tokio::time::Instant;
 
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
@@ -190,7 +191,7 @@ async fn append_all<'a>(
             if now >= *yield_at.get_or_insert(now + APPEND_BUDGET) {
                 drop(held);
                 keep_turn(ctx, &mut turn).await;
-                tokio::task::yield_now().await;
+                yield_now().await;
                 yield_at = Some(Instant::now() + APPEND_BUDGET);
                 held = HeldWakes::begin();
             }

@@ -4,15 +4,18 @@
 //! Any other batch gets a *full check* on a blocking thread, and later requests on the connection wait for that check.
 //! A schema is rejected as unregistered only after checking a registry snapshot that is newer than the request.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_env::process::PerProcess;
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::thread;
+use raftsman_env::time::Instant;
 use raftsman_replica::{Acks, AppendError, Appender, ValidBatch};
 use raftsman_schemas::registry::Registry;
 use raftsman_settings::SchemaValidation;
 use raftsman_types::{ErrorCode, TopicId};
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
 
 use super::produce_rejection::AppendRejection;
 use crate::api::Context;
@@ -21,8 +24,8 @@ use crate::schemas::validation::{Fault, FullCheck, KnownSchemas, MAX_TIME, Quick
 /// Limits how many `FullCheck`s run at a time, because they share threads with disk reads and each may hold a
 /// decompressed batch. Schema id checks (index 0) and payload checks (index 1) have separate limits, so that an id
 /// check never waits for a payload check.
-static FULL_CHECKS: LazyLock<[Semaphore; 2]> =
-    LazyLock::new(|| [std::thread::available_parallelism().map_or(2, usize::from).clamp(2, 8); 2].map(Semaphore::new));
+static FULL_CHECKS: PerProcess<[Semaphore; 2]> =
+    PerProcess::new(|| [thread::available_parallelism().unwrap_or(2).clamp(2, 8); 2].map(Semaphore::new));
 
 #[derive(Clone)]
 pub(super) struct Unchecked {
@@ -73,9 +76,9 @@ impl Unchecked {
     async fn check(&self, registry: Arc<Registry>) -> Result<Verdict, AppendRejection> {
         let permit = FULL_CHECKS[usize::from(self.rules.decodes_payloads)].acquire().await;
         let Unchecked { appender, topic_id, rules, records, accepts_legacy } = self.clone();
-        let checking = tokio::task::spawn_blocking(move || {
+        let checking = spawn_blocking(move || {
             let _permit = permit;
-            let deadline = std::time::Instant::now() + MAX_TIME;
+            let deadline = Instant::now() + MAX_TIME;
             let mut check = FullCheck::new(&registry, (topic_id, appender.topic()), rules, deadline);
             let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
             batch.map(|batch| check.finish().map(|found| (batch, found)))

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_protocol::messages::fetch::{FetchRequest, FetchTopic};
 use raftsman_types::{BudgetCharge, StateBudget};
 

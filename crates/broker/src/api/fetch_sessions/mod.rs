@@ -7,9 +7,11 @@ mod validity;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::random::random_range;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_replica::DataWaiter;
 use raftsman_types::{ErrorCode, Principal, StateBudget};
@@ -204,7 +206,7 @@ impl FetchSessions {
             return 0;
         }
         let id = loop {
-            let id = rand::random_range(1..=i32::MAX);
+            let id = random_range(1..=i32::MAX);
             if !all.by_id.contains_key(&id) {
                 break id;
             }

@@ -48,7 +48,7 @@ pub(crate) struct Partitions {
     due: VecDeque<PartitionNumber>,
     /// Maps a topic and partition index to its slot in `wanted`, for incremental fetches. Empty until `index` is
     /// called.
-    numbers: HashMap<(TopicKey, i32), PartitionNumber, foldhash::fast::RandomState>,
+    numbers: HashMap<(TopicKey, i32), PartitionNumber, raftsman_env::random::FastHashState>,
     /// The partitions of the last full fetch, in the order of its request.
     listed: Vec<PartitionNumber>,
     /// The number of calls of [`repeat`](Self::repeat).

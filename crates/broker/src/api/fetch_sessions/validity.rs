@@ -1,7 +1,8 @@
 //! Decides when a consumer's unchanged partitions must be read again, although none of them has woken its readers.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::fetch::FetchRequest;
 use raftsman_types::{Principal, UserGroups};
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_coordinator::groups::Groups;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_link::{ClusterError, CredentialSettings, LinkHost, LinkService, LocalCluster};
-use raftsman_net::runtime::BoxFuture;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};

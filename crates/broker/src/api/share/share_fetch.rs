@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, DeliveryRules};
+use raftsman_env::time::Instant;
 use raftsman_net::Reservation;
 use raftsman_protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchRequest, ShareFetchResponse,
@@ -14,7 +15,6 @@ use raftsman_protocol::messages::share_fetch::{
 };
 use raftsman_protocol::{Records, Str};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition};
-use tokio::time::Instant;
 
 use super::acknowledging::{
     AppliedAcknowledgements, PartitionAcknowledgements, apply_acknowledgements, batch, check_renewals,

@@ -1,8 +1,8 @@
 //! Tests which host is advertised to each client if a listener has no configured advertised host.
 
 use std::net::SocketAddr;
-use std::time::Instant;
 
+use raftsman_env::time::Instant;
 use raftsman_net::Peer;
 use raftsman_types::BrokerId;
 

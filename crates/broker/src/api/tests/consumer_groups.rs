@@ -38,7 +38,7 @@ async fn join(sole: &SoleBroker) -> ConsumerGroupHeartbeatResponse {
         if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorLoadInProgress {
             return response;
         }
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
 }
 

@@ -62,7 +62,7 @@ async fn a_fetch_session_wakes_up_when_a_batch_is_due() {
     let session_id = sole.broker.ask(&FetchRequest { session_epoch: 0, ..from_start() }, 18).await.unwrap().session_id;
     sole.set(&[("delivery.delay.ms", "300")]);
     let next = FetchRequest { session_id, session_epoch: 1, min_bytes: 1, max_wait_ms: i32::MAX, ..Default::default() };
-    let fetched = tokio::time::timeout(std::time::Duration::from_secs(120), offsets(&sole, &next)).await;
+    let fetched = raftsman_env::time::timeout(std::time::Duration::from_secs(120), offsets(&sole, &next)).await;
     assert_eq!(fetched.unwrap(), [0]);
     assert!(now_ms() >= written_ms + 300);
 }

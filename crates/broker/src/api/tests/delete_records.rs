@@ -1,5 +1,4 @@
-use std::time::Instant;
-
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use raftsman_records::Compression;
@@ -49,7 +48,7 @@ async fn segments_that_one_step_cannot_remove_are_removed_later() {
         let deadline = Instant::now() + std::time::Duration::from_secs(60);
         while sole.segments() != count {
             assert!(Instant::now() < deadline, "{} segments instead of {count}", sole.segments());
-            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+            raftsman_env::time::sleep(std::time::Duration::from_millis(10)).await;
         }
     };
     await_segments(&sole, 200).await;

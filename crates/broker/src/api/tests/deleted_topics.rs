@@ -58,7 +58,7 @@ async fn waiting_requests_fail_once_the_topic_deletion_is_published() {
         if round == 50 {
             deleted_at = Some(sole.delete_topic());
         }
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     // The replica is already removed, but the request handlers' metadata still has the topic when this request arrives.
     let mut listed = pin!(sole.list_offsets(-1, 1, 7));

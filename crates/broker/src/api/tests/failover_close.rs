@@ -5,14 +5,14 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_env::task::yield_now;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::BrokerState::{self, ControlledShutdown, Fenced, Unfenced};
 use raftsman_metadata::{BrokerRegistration, MetadataImage};
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{BrokerId, LeaderEpoch, ProducerEpoch, ProducerId};
-use tokio::task::yield_now;
-use tokio::time::{Instant, timeout};
 
 use super::broker;
 use super::sole::{SoleBroker, batch, now_ms};
@@ -84,7 +84,7 @@ async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> bool
     };
     let (close, metadata) = (Arc::<FailoverClose>::default(), MetadataCache::new(image(Unfenced)));
     let notified = close.subscribe();
-    tokio::spawn(close.run(BrokerId(1), metadata.clone(), move |_, _| std::future::ready(is_silent)));
+    raftsman_env::task::spawn(close.run(BrokerId(1), metadata.clone(), move |_, _| std::future::ready(is_silent)));
     for state in states {
         yield_now().await;
         metadata.publish(image(*state));

@@ -135,7 +135,7 @@ async fn a_session_hears_of_deleted_records() {
     let Reader { id, epoch, .. } = reader;
     sole.set(&[("retention.ms", "1")]);
     while sole.broker.state.replicas.partition_state(AT).unwrap().log_start_offset < 3 {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     assert_eq!(log_start(&Reader { sole: &sole, id, epoch }.fetch(vec![], 0).await), Some(3));
 }

@@ -9,7 +9,7 @@ async fn the_first_request_waits_for_the_brokers_of_a_new_cluster() {
     let broker = TestBroker::new(MetadataImage::default(), config);
     let request = FindCoordinatorRequest { key: "g".into(), ..FindCoordinatorRequest::default() };
     let others_come = async {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
         let mut image = cluster();
         let offsets = TopicImage {
             partitions: [(0, partition(Some(2), &[2], &[]))].into_iter().collect(),

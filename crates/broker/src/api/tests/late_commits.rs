@@ -1,7 +1,8 @@
 //! Offset commits from outside a group that seem late: which close their connection, and which wait for its close.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,

@@ -47,7 +47,7 @@ async fn the_link_and_local_clients_never_write_in_the_same_state() {
             coordinator_epoch: 1,
             bumps_epoch: false,
         };
-        let ended = replicas.end_transaction(AT, marker, tokio::time::Instant::now() + Duration::from_secs(60));
+        let ended = replicas.end_transaction(AT, marker, raftsman_env::time::Instant::now() + Duration::from_secs(60));
         assert_eq!((ended.await.is_ok(), log().end), (is_accepted, 6));
     }
 
@@ -79,7 +79,7 @@ async fn a_late_copy_of_group_offsets_is_fenced() {
     };
     loop {
         match ErrorCode::from_code(sole.broker.ask(&request, 0).await.unwrap().group_errors[0]) {
-            ErrorCode::CoordinatorLoadInProgress => tokio::task::yield_now().await,
+            ErrorCode::CoordinatorLoadInProgress => raftsman_env::task::yield_now().await,
             code => break assert_eq!(code, ErrorCode::None),
         }
     }

@@ -1,5 +1,4 @@
-use std::time::Instant;
-
+use raftsman_env::time::Instant;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_records::{BatchBuilder, Compression};

@@ -1,9 +1,10 @@
 //! The response to a client that asks for metadata because it has just lost a leader.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::FutureExt;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;

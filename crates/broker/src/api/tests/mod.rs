@@ -38,10 +38,12 @@ mod versions;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::runtime::Handle;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::RealFs;
 use raftsman_metadata::{
@@ -54,7 +56,6 @@ use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, Principal, ProducerId, TopicId, Uuid,
 };
 use tempfile::TempDir;
-use tokio::runtime::Handle;
 
 use super::Registry;
 use super::{BrokerState, CloseReason, FetchSessions, topic_creator};

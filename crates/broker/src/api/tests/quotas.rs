@@ -111,7 +111,7 @@ async fn brokers_are_exempt_and_clients_that_call_themselves_so_are_not() {
     sole.set_quota(&[("ip", None)], QuotaKind::Connections, Some(1e-6));
     assert_eq!(sole.broker.state.quotas.admit_connection([127, 0, 0, 1].into()), Ok(()));
     for (id, is_served) in [(&*of_broker, true), ("broker-1", false)] {
-        sole.broker.reconnect(std::time::Instant::now());
+        sole.broker.reconnect(raftsman_env::time::Instant::now());
         assert_eq!(sole.broker.request_as(id, &produce(1), 9).await.is_ok(), is_served, "{id}");
     }
 }

@@ -1,8 +1,9 @@
 //! What a broker without a controller does with its clients.
 
 use std::task::{Context, Waker};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
 use raftsman_protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
@@ -32,7 +33,7 @@ async fn a_replaced_leader_responds_to_a_lookup_and_then_closes_the_connection()
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     let state = sole.broker.state.clone();
-    tokio::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(true)));
+    raftsman_env::task::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(true)));
     let old = Instant::now() - OLD_CONNECTION;
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", old).await);
     state.replicas.on_deposed();
@@ -48,7 +49,9 @@ async fn a_broker_keeps_its_clients_if_no_other_has_a_controller() {
     sole.add_silent_follower();
     sole.broker.state.replicas.on_deposed();
     let (sender, mut probes) = tokio::sync::mpsc::unbounded_channel();
-    tokio::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| std::future::ready(sender.send(id).is_err())));
+    raftsman_env::task::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| {
+        std::future::ready(sender.send(id).is_err())
+    }));
     probes.recv().await.unwrap();
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() - OLD_CONNECTION).await);
 }

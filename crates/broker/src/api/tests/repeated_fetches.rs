@@ -34,7 +34,7 @@ fn request(positions: &[(usize, i64)]) -> FetchRequest {
 async fn on_new_connection(sole: &SoleBroker, request: &FetchRequest) -> FetchResponse {
     let header = RequestHeader { api_key: 1, api_version: VERSION, correlation_id: 1, client_id: None };
     let frame = encode_request(&header, request).unwrap().into_contiguous().slice(4..);
-    let mut connection = super::client(&sole.broker.state, std::time::Instant::now());
+    let mut connection = super::client(&sole.broker.state, raftsman_env::time::Instant::now());
     let dispatched = connection.dispatch(frame, &Caller::of(Principal::anonymous())).unwrap();
     let frame = dispatched.response.await.unwrap().frame.unwrap().into_contiguous().slice(4..);
     decode_response::<FetchRequest>(frame, VERSION).unwrap().1

@@ -31,7 +31,7 @@ async fn register(sole: &SoleBroker, id: i32) {
     records.append(now_ms(), Some(key.as_bytes()), Some(value.as_bytes()), &[]);
     let replicas = &sole.broker.state.replicas;
     let at = replicas.append(SCHEMAS, records.build(0, LeaderEpoch::NONE), Acks::All, AppendOrigin::Client).unwrap();
-    let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
+    let deadline = raftsman_env::time::Instant::now() + std::time::Duration::from_secs(60);
     replicas.await_commit(SCHEMAS, at.leader_epoch, at.last_offset, deadline).await.unwrap();
 }
 

@@ -250,7 +250,7 @@ impl SoleBroker {
     pub async fn committed(&self) {
         let state = || self.broker.state.replicas.partition_state(AT).unwrap();
         while state().high_watermark < state().log_end_offset {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
     }
 

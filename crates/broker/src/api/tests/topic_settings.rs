@@ -21,10 +21,10 @@ fn stamped(timestamps: &[i64]) -> Bytes {
 async fn until(what: &str, condition: impl Fn() -> bool) {
     let wait = async {
         while !condition() {
-            tokio::time::sleep(Duration::from_millis(1)).await;
+            raftsman_env::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), wait).await.expect(what);
+    raftsman_env::time::timeout(Duration::from_secs(60), wait).await.expect(what);
 }
 
 #[tokio::test]

@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use futures::future::{FutureExt, Shared};
-use parking_lot::Mutex;
-use raftsman_net::runtime::{BoxFuture, boxed};
+use raftsman_env::runtime::{BoxFuture, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_net::{KeepAlive, Security, root_cause};
-use tokio::time::{Instant, timeout_at};
 use tonic::transport::Channel;
 
 use super::timers::Timers;
@@ -108,7 +108,7 @@ impl Channels {
             connected.map_err(|error| format!("{address}: {}", root_cause(&error)))
         });
         let connecting = connecting.shared();
-        tokio::spawn(boxed(connecting.clone().map(drop)));
+        raftsman_env::task::spawn(boxed(connecting.clone().map(drop)));
         connecting
     }
 

@@ -2,13 +2,14 @@ use std::collections::HashMap;
 use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, system_time, timeout_at};
 use raftsman_metadata::Suspensions;
 use raftsman_net::Security;
 use raftsman_net::overload::extend;
-use raftsman_net::runtime::boxed;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
     AdministerReply, AdministerRequest, AllocateProducerIdsRequest, AlterPartitionReply, AlterPartitionRequest,
@@ -18,8 +19,6 @@ use raftsman_rpc::controller::{
 };
 use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, suspensions_to_pb};
 use raftsman_types::{BrokerId, ErrorCode, WallTime};
-use tokio::runtime::Handle;
-use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
@@ -233,7 +232,7 @@ impl ControllerClient {
         let sender = Some(self.sender());
         let suspensions = suspensions_to_pb(&suspensions);
         self.call(timeout, Repeat::Idempotent, move |mut rpc| {
-            let wall_time_ms = WallTime::from(SystemTime::now()).0;
+            let wall_time_ms = WallTime::from(system_time()).0;
             let request =
                 CheckDeletionRequest { sender: sender.clone(), wall_time_ms, suspensions: suspensions.clone() };
             async move {
@@ -363,7 +362,7 @@ where
                 };
                 tokio::select! {
                     biased;
-                    outcome = tokio::time::timeout_at(until, attempt(rpc)) => match outcome {
+                    outcome = timeout_at(until, attempt(rpc)) => match outcome {
                         Ok(Ok(reply)) => {
                             controllers.on_response(&address);
                             return Ok(reply.into_inner());

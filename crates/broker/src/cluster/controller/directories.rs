@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::sleep;
 use raftsman_rpc::{controller as pb, id_bytes};
 use raftsman_types::{DirectoryId, TopicIdPartition};
 use tokio::sync::Notify;
@@ -69,7 +70,7 @@ impl ControllerClient {
                         "cannot report the log directories of {} replicas to the controller: {error}",
                         batch.len()
                     );
-                    tokio::time::sleep(RETRY).await;
+                    sleep(RETRY).await;
                 }
             }
         }

@@ -2,7 +2,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::{ErrorCode, ProducerId};
 
 use super::{ControllerClient, ControllerError};

@@ -3,12 +3,12 @@ use std::error::Error;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_net::overload::extend;
 use raftsman_net::{Security, root_cause};
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use tokio::sync::watch;
-use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -114,7 +114,7 @@ impl Controllers {
                 let spare = deadline.saturating_duration_since(Instant::now() + MIN_ATTEMPT_TIMEOUT);
                 let brokers = self.broker_count.load(Ordering::Relaxed);
                 let pause = extend(search.backoff).max(outage_backoff(search.failing_since.elapsed(), brokers));
-                tokio::time::sleep(pause.min(spare.max(MIN_BACKOFF))).await;
+                sleep(pause.min(spare.max(MIN_BACKOFF))).await;
             }
             search.round_started = Some(Instant::now());
             search.hints = 0;
@@ -157,7 +157,7 @@ impl Controllers {
         let mut active = self.active.subscribe();
         // `wait_for` cannot fail, because `self` owns the channel's sender.
         while active.wait_for(is_other).await.is_ok() {
-            tokio::time::sleep(extend(OUTDATED_AFTER)).await;
+            sleep(extend(OUTDATED_AFTER)).await;
             if is_other(&active.borrow()) {
                 return;
             }
@@ -176,7 +176,7 @@ impl Controllers {
         loop {
             // `wait_for` cannot fail, because `self` owns the channel's sender.
             let wanted = committed.wait_for(|committed| *committed > received()).await.map_or(0, |wanted| *wanted);
-            tokio::time::sleep(extend(OUTDATED_AFTER)).await;
+            sleep(extend(OUTDATED_AFTER)).await;
             if received() < wanted && self.active.borrow().as_deref().is_some_and(|active| active != address) {
                 self.channels.remove(Purpose::Watch, address);
                 return;

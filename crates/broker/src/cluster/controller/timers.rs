@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use raftsman_env::random::random;
 use raftsman_net::overload::extend;
 use raftsman_types::Backoff;
 
@@ -18,7 +19,7 @@ const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
 pub(super) fn outage_backoff(outage: Duration, brokers: u32) -> Duration {
     let initial = (BACKOFF_PER_BROKER * brokers).min(MAX_BACKOFF);
     let backoff = if outage < OVERDUE_FAILOVER { initial } else { MAX_BACKOFF.max(2 * initial) };
-    backoff.mul_f64(1.0 - rand::random::<f64>() / 3.0)
+    backoff.mul_f64(1.0 - random::<f64>() / 3.0)
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -49,7 +50,7 @@ impl Timers {
     pub(super) fn backoff_after(self, previous: Duration) -> Duration {
         let max = (self.session_timeout / 40).clamp(MIN_BACKOFF, MAX_BACKOFF);
         let backoff = Backoff { initial: MIN_BACKOFF, max }.after(previous);
-        backoff - backoff.mul_f64(rand::random::<f64>() / 3.0)
+        backoff - backoff.mul_f64(random::<f64>() / 3.0)
     }
 }
 

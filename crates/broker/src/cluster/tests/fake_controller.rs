@@ -3,11 +3,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt};
-use parking_lot::Mutex;
+use raftsman_env::runtime::Runtime;
+use raftsman_env::sync::Mutex;
 use raftsman_rpc::ACTIVE_CONTROLLER_KEY;
 use raftsman_rpc::controller::controller_server::{Controller, ControllerServer};
 use raftsman_rpc::controller::*;
-use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::{ReceiverStream, TcpListenerStream};
 use tonic::{Request, Response, Status, Streaming};
@@ -76,7 +76,7 @@ impl FakeController {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         listener.set_nonblocking(true).unwrap();
         let address = listener.local_addr().unwrap();
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = raftsman_env::runtime::multi_thread("test", 1).build().unwrap();
         let server = tonic::transport::Server::builder().add_service(ControllerServer::new(shared.clone()));
         runtime.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
@@ -162,7 +162,7 @@ impl Controller for Shared {
         self.check_active()?;
         let (shared, mut heartbeats) = (self.clone(), request.into_inner());
         let (replies, responses) = mpsc::channel(16);
-        tokio::spawn(async move {
+        raftsman_env::task::spawn(async move {
             while let Ok(Some(heartbeat)) = heartbeats.message().await {
                 let reply = shared.asked(|script| {
                     script.heartbeats.push(heartbeat);

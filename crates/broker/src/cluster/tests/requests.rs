@@ -1,12 +1,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::runtime::Handle;
 use raftsman_rpc::controller::{
     AdministerReply, CreateTopics, ForwardReply, ForwardRequest, administer_request::Operation,
 };
 use raftsman_types::{BrokerId, IncarnationId, ProducerId};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::runtime::Handle;
 
 use super::fake_controller::{FakeController, Script};
 use crate::cluster::controller::{AttemptError, Controllers, Purpose};
@@ -58,8 +58,8 @@ async fn the_search_goes_on_until_somebody_is_active() {
     first.script(|script| script.hint = Some(second.address.to_string()));
     second.script(|script| script.hint = Some(first.address.to_string()));
     let client = client(vec![first.endpoint(), second.endpoint()]);
-    let waiting = tokio::spawn(async move { forward(&client, LONG).await });
-    tokio::task::yield_now().await;
+    let waiting = raftsman_env::task::spawn(async move { forward(&client, LONG).await });
+    raftsman_env::task::yield_now().await;
     second.script(|script| script.active = true);
     assert_eq!(waiting.await.unwrap(), Ok(9));
 }
@@ -152,11 +152,11 @@ async fn a_connection_that_reached_the_wrong_controller_is_replaced() {
     let address = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = client(vec![("127.0.0.1".into(), address.local_addr().unwrap().port())]);
     let targets = std::iter::once(wrong.address).chain(std::iter::repeat(right.address));
-    tokio::spawn(async move {
+    raftsman_env::task::spawn(async move {
         for target in targets {
             let (mut near, _) = address.accept().await.unwrap();
             let mut far = TcpStream::connect(target).await.unwrap();
-            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
+            raftsman_env::task::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
         }
     });
     client.register(Default::default()).await.unwrap();

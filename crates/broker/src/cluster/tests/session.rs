@@ -2,11 +2,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::Handle;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{Durability, Generations, LogReport, MetadataImage};
 use raftsman_rpc::controller::{BrokerHeartbeatReply, RegisterBrokerReply, RegisterBrokerRequest};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicId, TopicIdPartition, Uuid};
-use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::fake_controller::{FakeController, Script};
@@ -23,7 +23,7 @@ struct Running {
     epochs: Arc<Epochs>,
     statuses: watch::Receiver<StatusSnapshot>,
     wants_shutdown: watch::Sender<bool>,
-    tasks: Vec<tokio::task::JoinHandle<()>>,
+    tasks: Vec<raftsman_env::task::JoinHandle<()>>,
 }
 
 #[derive(Default)]
@@ -42,8 +42,8 @@ impl SessionObserver for Epochs {
         *self.missing.lock() = MissingReplicas::default();
     }
 
-    fn on_controller_response(&self, sent: std::time::Instant, _response: &HeartbeatOutcome) {
-        assert!(sent <= std::time::Instant::now());
+    fn on_controller_response(&self, sent: raftsman_env::time::Instant, _response: &HeartbeatOutcome) {
+        assert!(sent <= raftsman_env::time::Instant::now());
         self.responses.send_modify(|responses| *responses += 1);
     }
 
@@ -88,7 +88,7 @@ impl SessionObserver for Epochs {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.tasks.iter().for_each(tokio::task::JoinHandle::abort);
+        self.tasks.iter().for_each(raftsman_env::task::JoinHandle::abort);
     }
 }
 
@@ -128,7 +128,7 @@ fn run(controller: &FakeController) -> Running {
         unconfirmed_pause: None,
     };
     let statuses = broker_status.status_changes();
-    let tasks = vec![tokio::spawn(session.run())];
+    let tasks = vec![raftsman_env::task::spawn(session.run())];
     Running { broker_status, cache, epochs, statuses, wants_shutdown, tasks }
 }
 
@@ -263,7 +263,7 @@ async fn a_broker_of_another_cluster_fails_with_the_controllers_message() {
 
 #[test]
 fn time_without_an_active_controller_does_not_prove_a_duplicate() {
-    let (began, mut rejections) = (tokio::time::Instant::now(), DuplicateRejections::default());
+    let (began, mut rejections) = (raftsman_env::time::Instant::now(), DuplicateRejections::default());
     let mut proves = |ms: u64| rejections.proves_duplicate(began + Duration::from_millis(ms), Duration::from_secs(1));
     assert!(!proves(0));
     assert!(!(8_000..=13_000).step_by(50).any(&mut proves));

@@ -12,13 +12,15 @@ use crate::cluster::{BrokerStatus, MetadataWatch};
 
 const SESSION: std::time::Duration = std::time::Duration::from_secs(1);
 
-fn follow(endpoints: Vec<(String, u16)>) -> (tokio::task::JoinHandle<String>, watch::Receiver<Arc<MetadataImage>>) {
+fn follow(
+    endpoints: Vec<(String, u16)>,
+) -> (raftsman_env::task::JoinHandle<String>, watch::Receiver<Arc<MetadataImage>>) {
     let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
     let (watch, images) = MetadataWatch::new(
         Arc::new(Controllers::new(endpoints, raftsman_net::Security::Plaintext, SESSION)),
         broker_status,
     );
-    (tokio::spawn(watch.follow()), images)
+    (raftsman_env::task::spawn(watch.follow()), images)
 }
 
 fn feature(level: i16) -> MetadataRecord {
@@ -108,7 +110,7 @@ async fn a_controller_that_falls_behind_the_active_one_is_left() {
     ));
     let broker_status = Arc::new(BrokerStatus::new(BrokerId(1), IncarnationId::default(), None));
     let (watch, mut images) = MetadataWatch::new(controllers.clone(), broker_status);
-    let following = tokio::spawn(watch.follow());
+    let following = raftsman_env::task::spawn(watch.follow());
     images.wait_for(|image| image.version == 1).await.unwrap();
     controllers.on_response(&active.address.to_string());
     controllers.record_committed_version(2);

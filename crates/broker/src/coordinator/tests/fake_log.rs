@@ -4,7 +4,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_records::{BatchHeader, end_transaction_marker, patch_base_offset_and_epoch};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::watch;
@@ -146,7 +146,7 @@ impl CoordinatorLog for FakeLog {
         let mut committed = self.committed.subscribe();
         async move {
             let reached = committed.wait_for(|upto| !matches!(upto, Ok(upto) if *upto <= last_offset));
-            match tokio::time::timeout(timeout, reached).await {
+            match raftsman_env::time::timeout(timeout, reached).await {
                 Ok(Ok(outcome)) => outcome.clone().map(|_| ()),
                 Ok(Err(_)) => Err(AppendError::NotLeaderOrFollower),
                 Err(_) => Err(AppendError::TimedOut),

@@ -16,6 +16,7 @@ use fake_log::FakeLog;
 use futures::FutureExt;
 use raftsman_coordinator::groups::{CoordinatorConfig, Groups, Record, Reply, Request};
 use raftsman_coordinator::runtime::{Record as _, Stored, TransactionalProducer};
+use raftsman_env::runtime::Handle;
 use raftsman_metadata::{MetadataDelta, MetadataEntry, MetadataImage, MetadataRecord, PartitionChange, PartitionImage};
 use raftsman_protocol::messages::heartbeat::HeartbeatRequest;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
@@ -29,7 +30,6 @@ use raftsman_records::{BatchBuilder, Compression, end_transaction_marker};
 use raftsman_types::{
     BrokerId, DirectoryId, ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicId, TopicIdPartition, Uuid, WallTime,
 };
-use tokio::runtime::Handle;
 
 use super::batches::Limits;
 use super::runtime::RuntimeConfig;
@@ -93,7 +93,7 @@ impl Bench {
         let describe = Request::DescribeGroup("probe".into());
         let loading = ErrorCode::CoordinatorLoadInProgress.code();
         while matches!(self.ask(&describe).await, Reply::DescribeGroup(group) if group.error_code == loading) {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
     }
 
@@ -218,7 +218,7 @@ async fn nothing_is_served_before_all_that_was_written_is_committed_and_read() {
         partition_of(OFFSETS),
         MetadataRecord::CreateTopic { name: "t".into(), topic_id: DATA },
     ]);
-    tokio::task::yield_now().await;
+    raftsman_env::task::yield_now().await;
     assert_eq!(bench.fetch().await, Err(ErrorCode::CoordinatorLoadInProgress));
     let heartbeat = Request::Heartbeat(HeartbeatRequest { group_id: "g".into(), ..Default::default() });
     assert!(matches!(bench.ask(&heartbeat).await, Reply::Heartbeat(reply) if reply.error_code == 0));
@@ -241,7 +241,7 @@ async fn the_first_requests_wait_for_the_topic_and_for_its_load() {
             partition_of(OFFSETS),
             MetadataRecord::CreateTopic { name: "t".into(), topic_id: DATA },
         ]);
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
         bench.log.release_commits();
     };
     let request_context = RequestContext::this_broker();
@@ -313,7 +313,7 @@ async fn a_commit_gets_a_response_when_it_is_committed_and_survives_a_move() {
     bench.log.hold_commits();
     let (committed, ()) = tokio::join!(bench.commit(5), async {
         while bench.log.batch_count() == 0 {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
         bench.log.release_commits();
     });
@@ -387,7 +387,7 @@ async fn losing_the_partition_completes_all_pending_requests() {
     let (_, member) = bench.join("").await;
     assert!(matches!(bench.ask(&sync(&member)).await, Reply::SyncGroup(reply) if reply.error_code == 0));
     let service = bench.service.clone();
-    let second = tokio::spawn(async move {
+    let second = raftsman_env::task::spawn(async move {
         let request_context = RequestContext { version: 3, client_id: "d".into(), ..RequestContext::this_broker() };
         service.ask(&request_context, &join("")).await
     });
@@ -396,7 +396,7 @@ async fn losing_the_partition_completes_all_pending_requests() {
         HeartbeatRequest { group_id: "m".into(), generation_id: 1, member_id: member.into(), ..Default::default() };
     let heartbeat = Request::Heartbeat(heartbeat);
     while matches!(bench.ask(&heartbeat).await, Reply::Heartbeat(reply) if reply.error_code == 0) {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     bench.publish(vec![moved_to(BrokerId(2))]);
     let Reply::JoinGroup(reply) = second.await.unwrap() else { panic!("another reply") };
@@ -420,7 +420,7 @@ async fn records_that_will_not_be_committed_here_have_the_log_read_again() {
     bench.log.hold_commits();
     let (committed, ()) = tokio::join!(bench.commit(5), async {
         while bench.log.batch_count() == 0 {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
         bench.log.fail_commits(AppendError::NotLeaderOrFollower);
     });
@@ -436,7 +436,7 @@ async fn one_timer_ends_every_groups_delay() {
     let config = CoordinatorConfig { initial_rebalance_delay: delay, ..Default::default() };
     let mut bench = Bench::with(FakeLog::default(), config);
     bench.lead().await;
-    let started = std::time::Instant::now();
+    let started = raftsman_env::time::Instant::now();
     assert_eq!(bench.join("").await.0, ErrorCode::None);
     assert!(started.elapsed() >= delay);
 }

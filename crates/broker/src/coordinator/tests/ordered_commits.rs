@@ -24,10 +24,10 @@ async fn commits_are_appended_in_order_before_the_first_is_durable() {
     assert_eq!(bench.log.batch_count(), 0);
     let release = async {
         while bench.log.batch_count() < 2 {
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
         bench.log.release_commits();
     };
-    tokio::time::timeout(Duration::from_secs(60), async { tokio::join!(first, second, release) }).await.unwrap();
+    raftsman_env::time::timeout(Duration::from_secs(60), async { tokio::join!(first, second, release) }).await.unwrap();
     assert_eq!(bench.fetch().await, Ok(2));
 }

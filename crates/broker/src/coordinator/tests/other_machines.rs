@@ -22,7 +22,7 @@ fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<F
         budgets: Arc::default(),
     };
     let runtime = Runtime::<M>::new(shell, log, (), config, Arc::new(SystemClock::start()));
-    tokio::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
+    raftsman_env::task::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
     let topic = MetadataRecord::CreateTopic { name: M::TOPIC.into(), topic_id: OFFSETS };
     image.replay(&MetadataEntry { base_version: image.version, records: vec![topic, partition_of(OFFSETS)] });
@@ -44,7 +44,7 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
         };
         match response {
             Ok(result) => return result,
-            Err(ErrorCode::CoordinatorLoadInProgress) => tokio::task::yield_now().await,
+            Err(ErrorCode::CoordinatorLoadInProgress) => raftsman_env::task::yield_now().await,
             Err(error) => panic!("{error}"),
         }
     }
@@ -66,7 +66,7 @@ async fn a_new_leader_asks_again_for_what_its_predecessor_did_not_finish() {
     log.put(batches::encode(&[sent], None, WallTime(0), LIMITS).unwrap().remove(0));
     let runtime = lead::<Errands>(Arc::clone(&log));
     while log.batch_count() < 2 {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     assert_eq!(run(&runtime, "a").await, Some(7));
     runtime.shutdown();
@@ -143,7 +143,7 @@ async fn a_panic_is_survived_only_in_a_request_that_reads() {
     let runtime = lead::<Probe>(Arc::default());
     let driver = runtime.driver_of("a").unwrap();
     while driver.is_loading() {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     let responses = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
         .map(|request| driver.ask(&RequestContext::this_broker(), &request).unwrap());

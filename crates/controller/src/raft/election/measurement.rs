@@ -3,8 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
+use raftsman_net::overload::{extend, sleep, sleep_until};
+use raftsman_net::tick::next_tick;
+
 use super::Election;
-use crate::raft::env::{Instant, extend, next_tick, sleep, sleep_until};
 use crate::raft::node::timeouts::MAX_DELAY;
 
 /// The shortest and the longest pause between measurements.

@@ -11,13 +11,16 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, Fuse, FutureExt, join_all};
 use openraft::raft::TransferLeaderRequest;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::spawn;
+use raftsman_env::time::{Instant, timeout};
+use raftsman_net::overload::{extend, sleep, slowdown};
 use raftsman_rpc::raft::Fitness;
 use tokio::sync::{Notify, RwLock, RwLockReadGuard, mpsc};
 
 use self::succession::{Effect, Event, Succession, View};
-use crate::raft::env::{Dial, Instant, dial, extend, sleep, slowdown, spawn, timeout};
 use crate::raft::network::Network;
+use crate::raft::network::connections::{Dial, dial};
 use crate::raft::node::RaftNode;
 use crate::raft::node::state::current_leader;
 use crate::raft::node::timeouts::Position;

@@ -1,12 +1,14 @@
 use std::io;
 use std::ops::Range;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::JoinHandle;
+use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::sync::Mutex;
+use raftsman_env::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use raftsman_env::thread::{self, JoinHandle};
+use raftsman_env::time::Instant;
+
 use super::MetaStore;
-use crate::raft::env::Instant;
 
 type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
@@ -34,24 +36,18 @@ pub(in crate::raft) struct GroupCommit {
 
 impl GroupCommit {
     pub fn start(store: Arc<dyn MetaStore>) -> io::Result<GroupCommit> {
-        let (mut commit, flusher) = GroupCommit::without_thread(store);
-        let thread = std::thread::Builder::new().name("raft-flush".to_owned()).stack_size(256 << 10);
-        commit.thread = Mutex::new(Some(thread.spawn(move || flusher.run())?));
-        Ok(commit)
-    }
-
-    /// Leaves it to the caller to run the flushes.
-    pub fn without_thread(store: Arc<dyn MetaStore>) -> (GroupCommit, Flusher) {
         let (sender, queue) = sync_channel(MAX_QUEUED_FLUSHES);
         let times = Arc::<Mutex<FlushTimes>>::default();
-        let flusher = Flusher { store, queue, times: times.clone(), group: Vec::new(), failure: None };
-        (GroupCommit { queue: Mutex::new(Some(sender)), thread: Mutex::new(None), times }, flusher)
+        let flusher = Flusher { store, queue, times: times.clone(), failure: None };
+        let thread = thread::Builder::new().name("raft-flush".to_owned()).stack_size(256 << 10);
+        let thread = Mutex::new(Some(thread.spawn(move || flusher.run())?));
+        Ok(GroupCommit { queue: Mutex::new(Some(sender)), thread, times })
     }
 
     /// Calls `completion` when everything written so far is on the disk.
     pub fn flush(&self, completion: impl FnOnce(io::Result<()>) + Send + 'static) {
         let completion: Completion = Box::new(completion);
-        let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let queue = self.queue.lock().clone();
         let rejected = match queue {
             Some(queue) => queue.send(completion).err().map(|e| e.0),
             None => Some(completion),
@@ -63,14 +59,14 @@ impl GroupCommit {
 
     /// How long the current flush has been running. Zero if there is none.
     pub fn flush_duration(&self) -> Duration {
-        let since = self.times.lock().unwrap_or_else(PoisonError::into_inner).running_since;
+        let since = self.times.lock().running_since;
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// Estimates how long a flush takes, as the longer of two times: how long the current flush has been running, and
     /// how long the last flush took. The last flush is ignored if it ended more than `MAX_SAMPLE_AGE` ago.
     pub fn expected_flush_time(&self) -> Duration {
-        let last = self.times.lock().unwrap_or_else(PoisonError::into_inner).last.clone();
+        let last = self.times.lock().last.clone();
         let recent = last.filter(|flush| flush.end.elapsed() < MAX_SAMPLE_AGE);
         recent.map_or(Duration::ZERO, |flush| flush.end - flush.start).max(self.flush_duration())
     }
@@ -88,8 +84,8 @@ impl GroupCommit {
 
 impl Drop for GroupCommit {
     fn drop(&mut self) {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.queue.lock().take();
+        let thread = self.thread.lock().take();
         if let Some(thread) = thread
             && thread.join().is_err()
         {
@@ -99,43 +95,33 @@ impl Drop for GroupCommit {
 }
 
 /// Performs the flushes of a [`GroupCommit`].
-pub(in crate::raft) struct Flusher {
+struct Flusher {
     store: Arc<dyn MetaStore>,
     queue: Receiver<Completion>,
     times: Arc<Mutex<FlushTimes>>,
-    /// The requests that the current flush covers.
-    group: Vec<Completion>,
     failure: Option<(io::ErrorKind, String)>,
 }
 
 impl Flusher {
     fn run(mut self) {
         while let Ok(first) = self.queue.recv() {
-            self.group.push(first);
-            self.begin();
-            self.finish();
+            let group = Vec::from_iter([first].into_iter().chain(self.queue.try_iter().take(MAX_QUEUED_FLUSHES)));
+            self.flush(group);
         }
     }
 
-    /// Begins a flush for the queued requests. Returns whether there are any.
-    pub fn begin(&mut self) -> bool {
-        self.group.extend(self.queue.try_iter().take(MAX_QUEUED_FLUSHES));
-        let has_requests = !self.group.is_empty();
-        self.times.lock().unwrap_or_else(PoisonError::into_inner).running_since = has_requests.then(Instant::now);
-        has_requests
-    }
-
-    pub fn finish(&mut self) {
+    fn flush(&mut self, group: Vec<Completion>) {
+        self.times.lock().running_since = Some(Instant::now());
         if self.failure.is_none()
             && let Err(error) = self.store.sync()
         {
             tracing::error!(%error, "the metadata store could not be flushed; this controller stops");
             self.failure = Some((error.kind(), error.to_string()));
         }
-        let mut times = self.times.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut times = self.times.lock();
         times.last = times.running_since.take().map(|began| began..Instant::now());
         drop(times);
-        for completion in self.group.drain(..) {
+        for completion in group {
             completion(match &self.failure {
                 None => Ok(()),
                 Some((kind, message)) => Err(io::Error::new(*kind, message.clone())),

@@ -5,7 +5,6 @@ mod checksum;
 mod corruption;
 mod flush_marker;
 mod group_commit;
-#[cfg(test)]
 mod memory_store;
 mod platform;
 mod recovery;
@@ -18,8 +17,7 @@ use std::ops::ControlFlow;
 pub(super) use checksum::crc32c;
 pub(super) use corruption::{corruption, is_corruption, is_unreadable, read_media, unless_corrupt};
 pub(super) use group_commit::GroupCommit;
-#[cfg(test)]
-pub(super) use memory_store::MemoryStore;
+pub use memory_store::MemoryStore;
 #[cfg(test)]
 pub(super) use sealed::seal_pieces;
 pub(super) use sealed::{MAX_VALUE_BYTES, seal, seal_chunks, unseal, unseal_chunk};

@@ -2,8 +2,11 @@ use std::fs::{self, File};
 use std::io;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
+
+use raftsman_env::sync::Mutex;
+use raftsman_env::thread;
+use raftsman_env::time::Instant;
 
 use super::corruption::corruption;
 use super::flush_marker::{self, FlushMarker};
@@ -39,8 +42,8 @@ impl SledStore {
     /// the store has lost writes that it had flushed.
     pub fn open(path: &Path) -> io::Result<SledStore> {
         let store = SledStore::open_incomplete(path)?;
-        let writes = *store.writes.lock().unwrap_or_else(PoisonError::into_inner);
-        let flushed = store.flushed.lock().unwrap_or_else(PoisonError::into_inner).writes();
+        let writes = *store.writes.lock();
+        let flushed = store.flushed.lock().writes();
         if writes < flushed {
             return Err(corruption(
                 "store",
@@ -111,7 +114,7 @@ impl SledStore {
 
     fn sync_directory_if_changed(&self) -> io::Result<()> {
         let modified = self.directory.metadata()?.modified()?;
-        let mut known = self.directory_changed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.directory_changed.lock();
         if *known != Some(modified) {
             self.directory.sync_all()?;
             *known = Some(modified);
@@ -142,7 +145,7 @@ fn open_waiting_for_lock(path: &Path) -> io::Result<sled::Db> {
             // Retry while the file lock is held. sled reports a held lock as `ErrorKind::Other`. Operating system
             // errors never have that kind.
             Err(error) if error.kind() == io::ErrorKind::Other && started.elapsed() < LOCK_TIMEOUT => {
-                std::thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
+                thread::sleep(Duration::from_millis(10)); // tidy: a file lock cannot be waited on with a limit
             }
             opened => return opened,
         }
@@ -197,7 +200,7 @@ impl MetaStore for SledStore {
                 assert!(value.len() <= MAX_VALUE_BYTES, "a value of {} bytes would leave sled's file", value.len());
             }
         }
-        let mut writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut writes = self.writes.lock();
         batch.push(Write::Put(flush_marker::NAME.into(), flush_marker::encode(*writes + 1)));
         self.apply(batch)?;
         *writes += 1;
@@ -205,9 +208,9 @@ impl MetaStore for SledStore {
     }
 
     fn sync(&self) -> io::Result<()> {
-        let writes = *self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        let writes = *self.writes.lock();
         self.sync_files()?;
-        self.flushed.lock().unwrap_or_else(PoisonError::into_inner).advance(writes)
+        self.flushed.lock().advance(writes)
     }
 }
 

@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, ServerState};
+use raftsman_env::time::{Instant, timeout};
+use raftsman_net::overload::sleep;
 use raftsman_types::BrokerId;
 
 use super::Members;
 use super::features::check_joiner;
 use super::node_ids::{listed_by_all, stale_voters, unlisted};
-use crate::raft::env::{Dial, Instant, dial, sleep, timeout};
+use crate::raft::network::connections::{Dial, dial};
 use crate::raft::node::description::ASK_TIMEOUT;
 use crate::raft::types::voter_sets::{awaits_promotion, change_for_learner};
 use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};

@@ -14,6 +14,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::random::random;
+use raftsman_env::time::{Instant, timeout};
+use raftsman_net::overload::{extend, sleep};
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, Uuid, WaitLog};
 use tonic::Code;
@@ -22,7 +25,6 @@ use super::Members;
 use super::majority::Majority;
 use super::node_ids::find_node_id_conflict;
 use super::wait_reason::WaitReason;
-use crate::raft::env::{Instant, extend, random, sleep, timeout};
 use crate::raft::node::description::{ASK_TIMEOUT, Description};
 use crate::raft::storage::identity::Binding;
 use crate::raft::types::convert::member_to_pb;

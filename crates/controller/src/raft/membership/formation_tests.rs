@@ -7,7 +7,6 @@ use std::time::Duration;
 use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
-use tokio::runtime::Runtime;
 
 use super::features::check_joiner;
 use crate::config::{ControllerConfig, ListenerLimits, RaftTimings, Voter};
@@ -58,7 +57,7 @@ async fn quorum(home: &Path) -> Arc<Quorum> {
 
 /// Raft's requests can outlive `RaftNode::stop`, and keep the store locked. They end with their runtime, as in a controller.
 fn in_own_runtime(work: impl Future<Output = ()>) {
-    Runtime::new().unwrap().block_on(work);
+    raftsman_env::runtime::multi_thread("test", 2).build().unwrap().block_on(work);
 }
 
 #[test]
@@ -140,7 +139,7 @@ fn a_voter_that_a_corrected_id_left_behind_is_removed() {
         for controller in &running {
             let mut health = controller.watch_health();
             let whole = health.wait_for(|health| health.voters == 2 && health.active_controller.is_some());
-            let whole = tokio::time::timeout(Duration::from_secs(30), whole).await;
+            let whole = raftsman_env::time::timeout(Duration::from_secs(30), whole).await;
             assert!(whole.is_ok(), "{:?}", controller.health());
         }
     });

@@ -2,12 +2,13 @@
 //! forms it.
 
 use futures::future::join_all;
+use raftsman_env::time::timeout;
 use raftsman_metadata::ScramUsers;
+use raftsman_net::overload::extend;
 use raftsman_rpc::{raft as pb, users_from_pb};
 
 use super::Members;
 use super::features::FORMATION_ATTEMPTS;
-use crate::raft::env::{extend, timeout};
 use crate::raft::node::description::ASK_TIMEOUT;
 use crate::raft::types::{QuorumNode, RaftId};
 

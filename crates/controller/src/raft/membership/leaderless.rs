@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
+use raftsman_net::overload::{extend, sleep};
+use raftsman_net::tick::sleep_until_tick;
 use raftsman_rpc::raft::Comparison;
 use raftsman_types::WaitLog;
 
 use super::Members;
 use super::wait_reason::ids;
-use crate::raft::env::{Instant, extend, sleep, sleep_until_tick};
 use crate::raft::node::description::Description;
 use crate::raft::types::{Membership, QuorumNode, RaftId, format_address};
 use crate::raft::verification::participation::Participation;

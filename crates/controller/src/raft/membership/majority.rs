@@ -1,8 +1,7 @@
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_types::BrokerId;
-
-use crate::raft::env::Instant;
 
 /// How long cluster formation waits for the remaining voters once a majority is present, so that nodes that start
 /// together all become initial voters.

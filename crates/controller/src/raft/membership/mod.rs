@@ -25,7 +25,7 @@ mod wait_reason;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_types::BrokerId;
 
 use crate::raft::node::RaftNode;

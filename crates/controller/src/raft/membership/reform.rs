@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use raftsman_net::runtime::BoxFuture;
+use raftsman_env::runtime::BoxFuture;
+use raftsman_env::time::system_time;
 use raftsman_types::{BrokerId, WallTime};
 
 use crate::config::ControllerConfig;
@@ -51,7 +52,7 @@ impl StoppedController {
     /// # Errors
     /// The store cannot be read or written. The store is then either unchanged or completely re-formed.
     pub fn reform_quorum(self, config: &ControllerConfig) -> BoxFuture<'static, io::Result<()>> {
-        let now_ms = WallTime::from(SystemTime::now()).0.unsigned_abs();
+        let now_ms = WallTime::from(system_time()).0.unsigned_abs();
         Box::pin(self.reform(AddressBook::new(config).own().clone(), now_ms))
     }
 }

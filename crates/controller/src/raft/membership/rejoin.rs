@@ -4,11 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
+use raftsman_net::overload::{extend, sleep, sleep_until};
+use raftsman_net::tick::next_tick;
 use raftsman_types::WaitLog;
 
 use super::Members;
 use super::formation::Search;
-use crate::raft::env::{Instant, extend, next_tick, sleep, sleep_until};
 use crate::raft::verification::participation::Participation;
 
 /// The minimum pause between two calls of `Verification::verify`, which compares this controller's log with the others'. At

@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
+use raftsman_env::time::{Instant, timeout, timeout_at};
+use raftsman_net::overload::sleep;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, DirectoryId, ErrorCode};
 use tokio::sync::MutexGuard;
 
 use super::Members;
 use crate::decide::RequestError;
-use crate::raft::env::{Instant, sleep, timeout, timeout_at};
 use crate::raft::node::description::Description;
 use crate::raft::types::convert::member_to_pb;
 use crate::raft::types::{Membership, Metrics, QuorumNode, RaftId, format_address};

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use parking_lot::RwLock;
+use raftsman_env::sync::RwLock;
 use raftsman_types::BrokerId;
 
 use crate::config::{ControllerConfig, Voter};

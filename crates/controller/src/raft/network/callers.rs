@@ -1,10 +1,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
+use raftsman_net::overload::extend;
 use raftsman_types::BrokerId;
-
-use crate::raft::env::{Instant, extend};
 
 const RECENT: Duration = Duration::from_secs(2);
 const MAX_BROKERS: usize = 1024;

@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 
-use crate::raft::env::Instant;
 use crate::raft::types::{LogId, Metrics, RaftId, Vote};
 
 /// Tracks, while this controller is the leader, when each member last responded and when it was last caught up.

@@ -3,6 +3,7 @@
 
 pub(super) mod address_book;
 pub(super) mod callers;
+pub(super) mod connections;
 pub(super) mod contacts;
 pub(super) mod peers;
 pub(super) mod snapshot_receiver;
@@ -19,11 +20,13 @@ use openraft::raft::{
     VoteRequest, VoteResponse,
 };
 use prost::Message;
+use raftsman_env::random::random;
+use raftsman_env::time::timeout;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_client::RaftClient;
+use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
-use crate::raft::env::{Channel, random, timeout};
 use crate::raft::node::timeouts::Timeouts;
 use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::identity::Identity;

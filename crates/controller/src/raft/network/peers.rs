@@ -1,12 +1,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_net::Security;
+use raftsman_net::overload::extend;
 use raftsman_rpc::raft::raft_client::RaftClient;
 use tonic::Status;
+use tonic::transport::Channel;
 
-use crate::raft::env::{Channel, Instant, channel, extend};
+use crate::raft::network::connections::channel;
 
 /// The size limit of a message between controllers. Log entries and snapshot chunks normally have at most 256 KiB, but
 /// an entry with a large change of one topic can reach 6 MiB.

@@ -2,15 +2,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_env::time::timeout;
 use raftsman_metadata::NodeLimits;
 use raftsman_metadata::features::FeatureRange;
+use raftsman_net::overload::sleep;
 use raftsman_rpc::{features_from_pb, raft as pb};
 use raftsman_types::BrokerId;
 
 use super::RaftNode;
 use super::log_report::LogReport;
 use crate::config::ControllerConfig;
-use crate::raft::env::{sleep, timeout};
 use crate::raft::network::address_book::AddressBook;
 use crate::raft::network::peers::Peers;
 use crate::raft::types::convert::member_from_pb;

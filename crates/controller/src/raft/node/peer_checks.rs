@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use openraft::ReadPolicy;
+use raftsman_env::time::timeout;
+use raftsman_net::overload::extend;
 use raftsman_rpc::raft as pb;
 use raftsman_types::{BrokerId, WallTime};
 
 use super::RaftNode;
-use crate::raft::env::{extend, timeout};
 use crate::raft::types::QuorumNode;
 
 const TIMEOUT: Duration = Duration::from_secs(1);

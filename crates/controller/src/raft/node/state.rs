@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use openraft::errors::Fatal;
 use openraft::{Instant, ServerState};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
+use raftsman_env::task::spawn;
 use raftsman_types::Counter;
 use tokio::sync::watch;
 
 use super::{LEADER_PACE, RESTART, RaftNode};
-use crate::raft::env::spawn;
 use crate::raft::network::contacts::Contact;
 use crate::raft::types::pace::{PacedInstant, set_pace};
 use crate::raft::types::voter_sets::is_majority;

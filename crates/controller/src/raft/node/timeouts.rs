@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_net::overload::{extend, slowdown};
 use raftsman_rpc::raft::Fitness;
 
 use crate::config::RaftTimings;
-use crate::raft::env::{extend, slowdown};
 use crate::raft::types::voter_sets::is_majority;
 use crate::raft::types::{LogId, Membership, RaftId};
 

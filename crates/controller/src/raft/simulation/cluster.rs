@@ -1,102 +1,102 @@
 //! The simulated controllers and their disks.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tempfile::TempDir;
-use tokio::sync::watch;
+use raftsman_env::sync::Mutex;
+use raftsman_env::task::{JoinHandle, spawn};
+use raftsman_env::thread;
+use raftsman_env::time::{Instant, sleep};
+use raftsman_net::ControllerLimiter;
+use raftsman_net::listener::{Acceptor, ListeningSocket, serve_controller};
+use raftsman_sim_env::{Process, millis, network, temporary_directory};
+use tonic::service::Routes;
 
-use super::executor::{self, ProcessId, spawn_on};
 use super::history::{self, History};
-use super::millis;
-use super::network::{Listener, NETWORK};
-use crate::config::ControllerConfig;
-use crate::raft::env::{Instant, sleep, spawn};
-use crate::raft::kv::{GroupCommit, MemoryStore, MetaStore};
+use crate::raft::kv::MemoryStore;
 use crate::raft::membership::formation_tests::config;
 use crate::raft::{Quorum, RaftService, Storage};
+
+const PORT: u16 = 9093;
+
+pub(super) type NodeId = u8;
+
+pub(super) fn host(id: NodeId) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, 0, id)
+}
 
 pub(super) struct Disk {
     pub store: Arc<MemoryStore>,
     /// Holds the snapshots, which are real files.
-    directory: TempDir,
+    directory: PathBuf,
     pub flush_time: Arc<Mutex<Duration>>,
 }
 
 impl Disk {
     pub fn empty() -> Disk {
-        Disk { store: Arc::default(), directory: tempfile::tempdir().unwrap(), flush_time: Arc::default() }
+        let flush_time = Arc::<Mutex<Duration>>::default();
+        let whole = flush_time.clone();
+        let wait_half_a_flush = move || {
+            let began = Instant::now();
+            thread::sleep(millis(1..7));
+            while began.elapsed() < *whole.lock() / 2 {
+                thread::sleep(millis(10..20));
+            }
+        };
+        let store = Arc::new(MemoryStore::with_delay(Arc::new(wait_half_a_flush)));
+        Disk { store, directory: temporary_directory(), flush_time }
     }
 
     /// Takes a volume snapshot.
     pub fn copy(&self) -> Disk {
-        let copy = Disk { store: Arc::new(self.store.after_power_cut()), ..Disk::empty() };
-        let [from, to] = [self, &copy].map(|disk| disk.directory.path().join("snapshots"));
+        let copy = Disk {
+            store: Arc::new(self.store.after_power_cut()),
+            flush_time: self.flush_time.clone(),
+            ..Disk::empty()
+        };
+        let [from, to] = [self, &copy].map(|disk| disk.directory.join("snapshots"));
         std::fs::create_dir(&to).unwrap();
         for file in std::fs::read_dir(from).unwrap().map(Result::unwrap) {
             std::fs::copy(file.path(), to.join(file.file_name())).unwrap();
         }
         copy
     }
-
-    fn open(&self, id: ProcessId, config: &ControllerConfig) -> Storage {
-        // The real store makes what it finds durable, too.
-        self.store.sync().unwrap();
-        let (commit, mut flusher) = GroupCommit::without_thread(self.store.clone());
-        let flush_time = self.flush_time.clone();
-        spawn_on(id, async move {
-            loop {
-                let began = Instant::now();
-                let is_flushing = flusher.begin();
-                sleep(millis(1..15)).await;
-                if is_flushing {
-                    while began.elapsed() < *flush_time.lock() {
-                        sleep(millis(10..20)).await;
-                    }
-                    flusher.finish();
-                }
-            }
-        });
-        Storage::on_store(
-            self.store.clone(),
-            commit.into(),
-            &config.metadata_dir,
-            config.node_id,
-            config.directory_id,
-            None,
-        )
-        .unwrap()
-    }
 }
 
 pub(super) struct Cluster {
-    pub disks: BTreeMap<ProcessId, Disk>,
-    pub running: BTreeMap<ProcessId, Arc<Quorum>>,
+    pub disks: BTreeMap<NodeId, Disk>,
+    pub running: BTreeMap<NodeId, Arc<Quorum>>,
+    pub processes: BTreeMap<NodeId, Process>,
     history: Arc<Mutex<History>>,
 }
 
 impl Cluster {
-    pub fn new(voters: ProcessId) -> Cluster {
+    pub fn new(voters: NodeId) -> Cluster {
         Cluster {
             disks: (1..=voters).map(|id| (id, Disk::empty())).collect(),
             running: BTreeMap::new(),
+            processes: BTreeMap::new(),
             history: Arc::default(),
         }
     }
 
-    pub fn ids(&self) -> Vec<ProcessId> {
+    pub fn ids(&self) -> Vec<NodeId> {
         self.disks.keys().copied().collect()
     }
 
-    pub async fn start(&mut self, id: ProcessId) {
-        let mut config = config(id.into(), &self.ids(), self.disks[&id].directory.path());
+    pub async fn start(&mut self, id: NodeId) {
+        let mut config = config(id.into(), &vec![PORT; self.disks.len()], &self.disks[&id].directory);
+        config.voters.iter_mut().for_each(|voter| voter.host = host(voter.node_id.0 as u8).to_string());
         config.raft.snapshot_after_entries = 40;
         config.raft.entries_kept = 5;
-        let storage = self.disks[&id].open(id, &config);
+        let process = Process::new(host(id));
+        process.substitute(self.disks[&id].store.clone());
         let history = self.history.clone();
-        let starting = spawn_on(id, async move {
+        let starting = process.spawn(async move {
+            let storage = Storage::open(&config.metadata_dir, config.node_id, config.directory_id, None).unwrap();
             let quorum = Quorum::start(&config, storage).await.unwrap();
             for task in quorum.tasks(&config) {
                 spawn(task);
@@ -108,22 +108,37 @@ impl Cluster {
             spawn(
                 async move { assert_eq!(*failure.wait_for(Option::is_some).await.unwrap(), None, "node {id} stops") },
             );
+            let acceptor = Acceptor::new("CONTROLLER".into(), ListeningSocket::bind("", PORT).unwrap()).unwrap();
+            let limits = config.listener_limits;
+            let limiter = Arc::new(ControllerLimiter::new(limits.max_connections, limits.handshake_timeout));
+            spawn(serve_controller(acceptor, limiter, Routes::new(RaftService::server(quorum.clone())), None));
             quorum
         });
-        let quorum = starting.await.unwrap();
-        let listener = Listener { service: RaftService::server(quorum.clone()), open: watch::Sender::new(()) };
-        NETWORK.with_borrow_mut(|it| it.listeners.insert(id, listener));
-        self.running.insert(id, quorum);
+        self.running.insert(id, starting.await.unwrap());
+        self.processes.insert(id, process);
     }
 
-    pub fn kill(&mut self, id: ProcessId) {
-        NETWORK.with_borrow_mut(|it| it.listeners.remove(&id));
-        self.running.remove(&id);
-        executor::kill(|process| process == id);
+    pub fn kill(&mut self, id: NodeId) {
+        // A killed process runs no destructors.
+        std::mem::forget(self.running.remove(&id));
+        self.processes.remove(&id).into_iter().for_each(Process::kill);
+    }
+
+    /// Lets a node run only briefly every 120 ms, until the task that is returned is aborted.
+    pub fn starve(&self, id: NodeId) -> JoinHandle<()> {
+        let process = self.processes[&id];
+        spawn(async move {
+            loop {
+                process.set_paused(true);
+                sleep(millis(110..130)).await;
+                process.set_paused(false);
+                sleep(millis(3..4)).await;
+            }
+        })
     }
 
     /// The node that considers itself the leader in the highest term, as `(term, node)`.
-    pub fn leader(&self) -> Option<(u64, ProcessId)> {
+    pub fn leader(&self) -> Option<(u64, NodeId)> {
         self.running.iter().filter_map(|(id, quorum)| Some((quorum.node.state().leads_in_term?, *id))).max()
     }
 
@@ -173,6 +188,6 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.ids().into_iter().for_each(|id| self.kill(id));
-        NETWORK.take();
+        network::heal();
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::random::random;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep};
 use raftsman_metadata::{ConfigResource, EntryOutcome, MetadataEntry, MetadataImage, MetadataRecord};
+use raftsman_sim_env::millis;
 
-use super::millis;
-use crate::raft::env::{Instant, random, sleep};
 use crate::raft::node::{Proposal, RaftNode};
 
 #[derive(Default)]

@@ -2,7 +2,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::MetadataImage;
 use tokio::sync::{OnceCell, watch};
 

@@ -6,14 +6,14 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
 use prost::Message;
+use raftsman_env::random::random;
+use raftsman_env::sync::Mutex;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::{id_bytes, id_from_bytes};
 use raftsman_types::{BrokerId, DirectoryId};
 use tokio::sync::watch;
 
-use crate::raft::env::random;
 use crate::raft::kv::{GroupCommit, MetaStore, Write, seal, unseal};
 use crate::raft::types::RaftId;
 

@@ -125,7 +125,7 @@ fn replay(copy: &Path, config: &ControllerConfig) -> Result<Inspection, OpenErro
     if storage.identity.binding().is_none() && storage.log.is_pristine().map_err(unusable)? {
         return Ok(Inspection::Empty);
     }
-    let state = raftsman_net::runtime::run(StoppedController(storage).last_state()).map_err(unusable)?;
+    let state = raftsman_env::runtime::run(StoppedController(storage).last_state()).map_err(unusable)?;
     Ok(if state.map_err(unusable)?.is_some() { Inspection::Intact } else { Inspection::Empty })
 }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::{LogState, OptionalSend};
-use parking_lot::Mutex;
 use prost::Message;
+use raftsman_env::sync::Mutex;
 use raftsman_rpc::raft as pb;
 
 use super::snapshot_file::SnapshotProgress;

@@ -28,9 +28,10 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use raftsman_env::process::substitute;
 use raftsman_types::{BrokerId, DirectoryId};
 
-use crate::raft::kv::{GroupCommit, MetaStore, corruption, is_corruption, is_unreadable};
+use crate::raft::kv::{GroupCommit, MemoryStore, MetaStore, corruption, is_corruption, is_unreadable};
 use acknowledgements::Acknowledgements;
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
@@ -135,7 +136,11 @@ impl Storage {
         std::fs::create_dir_all(path).map_err(unusable)?;
         // sled creates its files with default permissions, so access to the directory is restricted first.
         restrict_to_owner(path);
-        let store: Arc<dyn MetaStore> = Arc::new(open_store(&path.join(STORE)).map_err(unusable)?);
+        let store: Arc<dyn MetaStore> = match substitute::<Arc<MemoryStore>>() {
+            // Like the real store, it makes what it finds durable.
+            Some(simulated) => simulated.sync().map(|()| simulated).map_err(unusable)?,
+            None => Arc::new(open_store(&path.join(STORE)).map_err(unusable)?),
+        };
         check_values(&*store).map_err(unusable)?;
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
         Storage::on_store(store, commit, path, node_id, directory_id, cluster_id)

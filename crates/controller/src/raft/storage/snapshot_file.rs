@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 use prost::Message;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_rpc::controller::SnapshotPart;
 use raftsman_rpc::{metadata, raft as pb};
@@ -133,7 +134,7 @@ pub(in crate::raft) fn decode(bytes: &[u8]) -> io::Result<(SnapshotMeta, Metadat
 pub(super) struct SnapshotProgress {
     covered: Arc<watch::Sender<Result<Option<u64>, String>>>,
     /// The error of the last attempt to write a snapshot, if it failed.
-    failure: Arc<parking_lot::Mutex<Option<String>>>,
+    failure: Arc<Mutex<Option<String>>>,
 }
 
 impl SnapshotProgress {

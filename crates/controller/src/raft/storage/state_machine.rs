@@ -6,13 +6,14 @@ use bytes::Bytes;
 use futures::{Stream, TryStreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
+use raftsman_env::task::spawn_blocking;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage};
+use raftsman_net::overload::sleep;
 use raftsman_rpc::metadata::Batch;
 
 use super::feed::MetadataFeed;
 use super::shortage::shortage;
 use super::snapshot_file::{self, SnapshotDirectory};
-use crate::raft::env::{off_thread, sleep};
 use crate::raft::types::{Applied, EncodedEntry, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// The pause before a snapshot that could not be written or read is tried again.
@@ -224,4 +225,9 @@ where
             }
         }
     }
+}
+
+/// Runs a long computation or I/O on a blocking thread, so that it does not delay Raft's heartbeats.
+async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    spawn_blocking(work).await.unwrap_or_else(|e| Err(io::Error::other(e)))
 }

@@ -6,8 +6,8 @@ use std::io;
 
 use openraft::EntryPayload;
 use openraft::storage::{RaftLogReader, RaftLogStorage, RaftStateMachine};
+use raftsman_env::runtime::BoxFuture;
 use raftsman_metadata::MetadataImage;
-use raftsman_net::runtime::BoxFuture;
 
 use super::identity::{Binding, generate_raft_id, put_member, put_reformed};
 use super::{Storage, snapshot_file};

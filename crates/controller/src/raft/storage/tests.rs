@@ -165,7 +165,7 @@ async fn the_log_is_kept_until_the_snapshot_that_replaces_it_is_on_the_disk() {
     let mut storage = open(&home);
     storage.log.blocking_append([blank(0), blank(1)]).await.unwrap();
     let (mut log, last) = (storage.log.clone(), log_id(1, 1000));
-    let purging = tokio::spawn(async move { log.purge(last).await });
+    let purging = raftsman_env::task::spawn(async move { log.purge(last).await });
     // This write only gives the spawned purge task a chance to run: the test has one thread, and yields here.
     storage.log.save_vote(&Vote::new(2, 2)).await.unwrap();
     assert_eq!(
@@ -204,8 +204,8 @@ async fn a_snapshot_that_cannot_be_written_is_tried_again() {
     let (snapshots, elsewhere) = (home.path().join("snapshots"), home.path().join("elsewhere"));
     std::fs::rename(&snapshots, &elsewhere).unwrap();
     let mut builder = storage.state_machine.get_snapshot_builder().await;
-    let mut building = tokio::spawn(async move { builder.build_snapshot().await });
-    let waited = tokio::time::timeout(Duration::from_secs(1), &mut building).await;
+    let mut building = raftsman_env::task::spawn(async move { builder.build_snapshot().await });
+    let waited = raftsman_env::time::timeout(Duration::from_secs(1), &mut building).await;
     assert!(waited.is_err(), "there is nowhere to write it to: {waited:?}");
     std::fs::rename(&elsewhere, &snapshots).unwrap();
     assert_eq!(building.await.unwrap().unwrap().meta.last_log_id, Some(log_id(1, 5)));

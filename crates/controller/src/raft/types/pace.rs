@@ -11,7 +11,8 @@ use std::cell::Cell;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::time::Duration;
 
-use crate::raft::env::uptime;
+use raftsman_env::process::{PerProcess, with_thread_local};
+use raftsman_env::time::Instant;
 
 /// A [`PacedInstant`] stores the uptime plus this constant, so that a duration can be subtracted from an early instant.
 const BEFORE_ORIGIN: Duration = Duration::from_secs(1 << 30);
@@ -23,20 +24,28 @@ thread_local! {
 /// A clock that runs `pace` times slower than real time. At its last adjustment, this clock showed `paced` and the real
 /// time was `real`. Both are uptimes.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::raft) struct Clock {
+struct Clock {
     pace: f64,
     paced: Duration,
     real: Duration,
     is_paused: bool,
 }
 
-impl Clock {
-    pub const NEW: Clock = Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false };
+impl Default for Clock {
+    fn default() -> Clock {
+        Clock::NEW
+    }
+}
 
-    /// Makes this the thread's clock, and returns the previous one. The simulation runs several nodes on one thread.
-    #[cfg(test)]
-    pub fn install(self) -> Clock {
-        CLOCK.replace(self)
+impl Clock {
+    const NEW: Clock = Clock { pace: 1.0, paced: Duration::ZERO, real: Duration::ZERO, is_paused: false };
+
+    fn get() -> Clock {
+        with_thread_local(&CLOCK, Cell::get)
+    }
+
+    fn set(self) {
+        with_thread_local(&CLOCK, |clock| clock.set(self));
     }
 
     fn at(self, real: Duration) -> Duration {
@@ -49,8 +58,13 @@ impl Clock {
     /// Returns this thread's clock, with `real` and `paced` advanced to now.
     fn current() -> Clock {
         let real = uptime();
-        Clock { paced: CLOCK.get().at(real), real, ..CLOCK.get() }
+        Clock { paced: Clock::get().at(real), real, ..Clock::get() }
     }
+}
+
+fn uptime() -> Duration {
+    static ORIGIN: PerProcess<Instant> = PerProcess::new(Instant::now);
+    ORIGIN.elapsed()
 }
 
 /// A guard that pauses this thread's clock until the guard is dropped.
@@ -58,25 +72,25 @@ pub(in crate::raft) struct Pause(());
 
 impl Pause {
     pub fn begin() -> Pause {
-        CLOCK.set(Clock { is_paused: true, ..Clock::current() });
+        Clock { is_paused: true, ..Clock::current() }.set();
         Pause(())
     }
 }
 
 impl Drop for Pause {
     fn drop(&mut self) {
-        CLOCK.set(Clock { is_paused: false, ..Clock::current() });
+        Clock { is_paused: false, ..Clock::current() }.set();
     }
 }
 
 /// Sets the factor by which openraft's clock on this thread runs slower than real time.
 pub(in crate::raft) fn set_pace(pace: f64) {
-    CLOCK.set(Clock { pace, ..Clock::current() });
+    Clock { pace, ..Clock::current() }.set();
 }
 
 /// Converts a duration on openraft's clock to real time. That clock runs slower than real time by the factor `pace`.
 pub(in crate::raft) fn real(duration: Duration) -> Duration {
-    duration.mul_f64(CLOCK.get().pace)
+    duration.mul_f64(Clock::get().pace)
 }
 
 /// A time on openraft's clock.
@@ -85,7 +99,7 @@ pub(crate) struct PacedInstant(Duration);
 
 impl openraft::Instant for PacedInstant {
     fn now() -> PacedInstant {
-        PacedInstant(BEFORE_ORIGIN + CLOCK.get().at(uptime()))
+        PacedInstant(BEFORE_ORIGIN + Clock::get().at(uptime()))
     }
 
     fn checked_add(&self, duration: Duration) -> Option<PacedInstant> {

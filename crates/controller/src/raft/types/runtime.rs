@@ -1,4 +1,4 @@
-//! openraft's runtime: `env`, with the clock of `pace`.
+//! openraft's runtime: `raftsman_env`, with the clock of `pace`.
 
 use std::io::ErrorKind;
 use std::pin::Pin;
@@ -9,10 +9,12 @@ use futures::future::{BoxFuture, Either, Map, Select, select};
 use openraft::async_runtime::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
 use openraft::{AsyncRuntime, Instant, OptionalSend, OptionalSync};
 use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
+use raftsman_env::random::{Random, rng};
+use raftsman_env::task::{JoinError, JoinHandle, spawn};
+use raftsman_net::overload;
 use tokio::sync::watch;
 
 use super::pace::{PacedInstant, real};
-use crate::raft::env;
 
 /// The shortest pause before a timer reads the clock again, which matters while the clock is paused.
 const MIN_SLEEP: Duration = Duration::from_millis(5);
@@ -24,14 +26,14 @@ type Race<F> = Select<Pin<Box<F>>, Sleep>;
 pub(crate) struct PacedRuntime(TokioRuntime);
 
 impl AsyncRuntime for PacedRuntime {
-    type JoinError = env::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = env::JoinHandle<T>;
+    type JoinError = JoinError;
+    type JoinHandle<T: OptionalSend + 'static> = JoinHandle<T>;
     type Sleep = Sleep;
     type Instant = PacedInstant;
     type TimeoutError = ErrorKind;
     type Timeout<R, F: Future<Output = R> + OptionalSend> =
         Map<Race<F>, fn(<Race<F> as Future>::Output) -> Result<R, ErrorKind>>;
-    type ThreadLocalRng = env::Random;
+    type ThreadLocalRng = Random;
     type Mpsc = TokioMpsc;
     type Watch = PlainWatch;
     type Oneshot = TokioOneshot;
@@ -51,7 +53,7 @@ impl AsyncRuntime for PacedRuntime {
         T::Output: OptionalSend + 'static,
     {
         // Boxed, so that tokio's task code is compiled once for each output type.
-        env::spawn(future.boxed())
+        spawn(future.boxed())
     }
 
     fn sleep(duration: Duration) -> Sleep {
@@ -63,7 +65,7 @@ impl AsyncRuntime for PacedRuntime {
         Box::pin(async move {
             while PacedInstant::now() < deadline {
                 let remaining = deadline - PacedInstant::now();
-                env::sleep(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
+                overload::sleep(real(remaining).min(2 * remaining).max(MIN_SLEEP)).await;
             }
         })
     }
@@ -80,11 +82,11 @@ impl AsyncRuntime for PacedRuntime {
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
-        env::is_panic(join_error)
+        join_error.is_panic()
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        env::rng()
+        rng()
     }
 }
 

@@ -12,16 +12,19 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use openraft::raft::VoteRequest;
+use raftsman_env::random::random;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
+use raftsman_env::time::system_time;
 use raftsman_rpc::raft::{Checkpoint, Comparison};
 use raftsman_types::WallTime;
 use tokio::sync::{Notify, watch};
 
 use self::history::contradict;
 use self::participation::{Conflict, Own, Participation};
-use crate::raft::env::{Instant, random};
 use crate::raft::node::description::Description;
 use crate::raft::node::log_report::LogReport;
 use crate::raft::node::{RESTART, RaftNode};
@@ -36,18 +39,18 @@ pub(crate) struct Verification {
     node: Arc<RaftNode>,
     /// A nonzero id that distinguishes this process from one that runs on a copy of the same metadata directory.
     process_id: u64,
-    last_checkpoint: parking_lot::Mutex<Option<Checkpoint>>,
+    last_checkpoint: Mutex<Option<Checkpoint>>,
     /// Whether this controller may take part in elections. `None` until it has first queried the other controllers.
     participation: watch::Sender<Option<Participation>>,
     /// When a leader's request was last accepted.
-    leader_heard: parking_lot::Mutex<Option<Instant>>,
+    leader_heard: Mutex<Option<Instant>>,
     /// When a majority of the voters first responded. The `GRACE` period starts then.
     majority_since: OnceLock<Instant>,
     /// Whether this node is missing from the leader's `controller.quorum.voters`. If so, the leader will not make it a
     /// voter.
     is_unlisted: AtomicBool,
     /// The controllers that `raftsman quorum reform` excluded from this quorum, but that are still running.
-    former_members: parking_lot::Mutex<Vec<Description>>,
+    former_members: Mutex<Vec<Description>>,
     /// Triggers a log comparison with the other controllers. Notified when another controller has committed entries
     /// that this controller lacks.
     is_due: Notify,
@@ -64,12 +67,12 @@ impl Verification {
         Verification {
             node,
             process_id: random::<u64>().max(1),
-            last_checkpoint: parking_lot::Mutex::default(),
+            last_checkpoint: Mutex::default(),
             participation: watch::Sender::new(is_new.then_some(Participation::Full)),
-            leader_heard: parking_lot::Mutex::default(),
+            leader_heard: Mutex::default(),
             majority_since: OnceLock::new(),
             is_unlisted: AtomicBool::new(false),
-            former_members: parking_lot::Mutex::default(),
+            former_members: Mutex::default(),
             is_due: Notify::new(),
             leader_known_to: watch::Sender::new(None),
         }
@@ -170,7 +173,7 @@ impl Verification {
 
     fn rejoin_remedy(&self) -> String {
         let path = self.node.address_book.metadata_dir().display();
-        let seconds = WallTime::from(SystemTime::now()).0 / 1000;
+        let seconds = WallTime::from(system_time()).0 / 1000;
         format!(
             "To rejoin, set this node's metadata aside with `mv '{path}' '{path}.discarded-{seconds}'`, and start the \
              node again"

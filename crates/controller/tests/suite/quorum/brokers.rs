@@ -93,7 +93,7 @@ pub async fn watch(client: &mut ControllerClient<Channel>, reached: impl Fn(&Met
             }
         }
     };
-    tokio::time::timeout(LIMIT, following).await.expect("the metadata gets there");
+    raftsman_env::time::timeout(LIMIT, following).await.expect("the metadata gets there");
     image
 }
 
@@ -106,7 +106,7 @@ pub struct Session {
 pub async fn session(client: &mut ControllerClient<Channel>, broker: i32, epoch: i64) -> Session {
     let (heartbeats, receiver) = mpsc::channel(4);
     let (stop, mut stopped) = tokio::sync::oneshot::channel();
-    tokio::spawn(async move {
+    raftsman_env::task::spawn(async move {
         let mut every = tokio::time::interval(Duration::from_millis(50));
         loop {
             tokio::select! {
@@ -135,7 +135,7 @@ impl Session {
                 }
             }
         };
-        tokio::time::timeout(LIMIT, waiting).await.expect("the broker gets unfenced");
+        raftsman_env::time::timeout(LIMIT, waiting).await.expect("the broker gets unfenced");
     }
 
     /// Waits until the controller closes the session with `UNAVAILABLE`, which means that it is no longer active.
@@ -148,7 +148,7 @@ impl Session {
                 }
             }
         };
-        let status = tokio::time::timeout(LIMIT, waiting).await.expect("the session is ended");
+        let status = raftsman_env::time::timeout(LIMIT, waiting).await.expect("the session is ended");
         assert_eq!(status.code(), Code::Unavailable, "{status}");
     }
 }
@@ -171,7 +171,7 @@ async fn a_broker_registers_is_unfenced_and_is_fenced_when_it_dies() {
     drop(broker);
     drop(session.stop.take());
     drop(session);
-    let before = std::time::Instant::now();
+    let before = raftsman_env::time::Instant::now();
     watch(&mut client, |image| {
         image.broker(raftsman_types::BrokerId(5)).is_some() && !image.is_active(raftsman_types::BrokerId(5))
     })

@@ -133,7 +133,7 @@ impl Node {
     /// Waits until the controller's health satisfies `wanted`. `what` describes the condition for the panic on timeout.
     pub async fn until(&self, what: &str, wanted: impl FnMut(&ControllerHealth) -> bool) -> ControllerHealth {
         let mut health = self.handle.as_ref().expect("the node runs").watch_health();
-        let reached = tokio::time::timeout(LIMIT, health.wait_for(wanted)).await;
+        let reached = raftsman_env::time::timeout(LIMIT, health.wait_for(wanted)).await;
         match reached {
             Ok(Ok(health)) => health.clone(),
             Ok(Err(_)) => panic!("controller {} ended before {what}", self.id),

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_controller::{ControllerConfig, RaftMeasures, Voter};
+use raftsman_env::time::Instant;
 use raftsman_rpc::controller as pb;
 use raftsman_types::BrokerId;
 
@@ -77,7 +78,7 @@ async fn a_standby_that_loses_its_links_starts_no_election() {
         mesh.cut(|a, b| a == standby && (is_isolated || b == active)).await;
         mesh.quorum.nodes[standby].until("without a leader", |h| h.active_controller.is_none()).await;
         // The standby's election timeout has expired. Give it time to act.
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        raftsman_env::time::sleep(Duration::from_millis(300)).await;
         mesh.connect(|_, _| true).await;
         assert_eq!((mesh.quorum.until_whole().await, mesh.measure(standby).await.term), (active, term));
     }
@@ -108,7 +109,7 @@ async fn the_leadership_moves_if_the_only_broker_reaches_only_a_standby() {
             let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 7, broker_epoch: 1 });
             // Only the attempt matters.
             let _ = standby.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender }).await;
-            tokio::time::sleep(Duration::from_millis(200)).await;
+            raftsman_env::time::sleep(Duration::from_millis(200)).await;
         }
     };
     tokio::select! {
@@ -132,7 +133,7 @@ async fn the_outcome_of_a_truncated_proposal_is_unknown() {
     let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 1, broker_epoch });
     let (reply, ()) = tokio::join!(client.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender }), async {
         while mesh.measure(old).await.last_index == mesh.measure(old).await.committed_index {
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            raftsman_env::time::sleep(Duration::from_millis(10)).await;
         }
         mesh.connect(|_, _| true).await;
     });

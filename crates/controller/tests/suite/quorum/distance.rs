@@ -2,14 +2,15 @@
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_env::task::JoinHandle;
+use raftsman_env::time::Instant;
 use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 
 use crate::quorum::brokers::{create_topic, create_topic_of, register, session, watch};
 use crate::quorum::cluster::{LIMIT, Quorum};
@@ -41,8 +42,8 @@ impl FarAway {
     pub async fn to(node: SocketAddr, port: u16, link: Link) -> FarAway {
         let listener = TcpListener::bind((node.ip(), port)).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let accepting = tokio::spawn(async move {
-            let mut connections = tokio::task::JoinSet::new();
+        let accepting = raftsman_env::task::spawn(async move {
+            let mut connections = raftsman_env::task::JoinSet::new();
             while let Ok((near, _)) = listener.accept().await {
                 connections.spawn(async move {
                     let Ok(far) = TcpStream::connect(node).await else { return };
@@ -66,21 +67,24 @@ impl Drop for FarAway {
 }
 
 async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, link: Link) {
-    let (sender, mut receiver) = mpsc::unbounded_channel::<(tokio::time::Instant, Vec<u8>)>();
+    let (sender, mut receiver) = mpsc::unbounded_channel::<(raftsman_env::time::Instant, Vec<u8>)>();
     let read = async move {
         let mut buffer = vec![0; 64 << 10];
         while let Ok(count @ 1..) = from.read(&mut buffer).await {
-            if sender.send((tokio::time::Instant::now() + link.one_way, buffer[..count].to_vec())).is_err() {
+            if sender.send((raftsman_env::time::Instant::now() + link.one_way, buffer[..count].to_vec())).is_err() {
                 return;
             }
         }
     };
     let write = async move {
         while let Some((due, bytes)) = receiver.recv().await {
-            tokio::time::sleep_until(due.max(tokio::time::Instant::now() + link.per_byte * bytes.len() as u32)).await;
+            raftsman_env::time::sleep_until(
+                due.max(raftsman_env::time::Instant::now() + link.per_byte * bytes.len() as u32),
+            )
+            .await;
             if let Some(stall) = link.stall {
                 if let Some(end) = stall.get() {
-                    tokio::time::sleep_until((*end).into()).await;
+                    raftsman_env::time::sleep_until((*end).into()).await;
                 } else if String::from_utf8_lossy(&bytes).contains(CLUSTER_ID) {
                     stall.get_or_init(|| Instant::now() + STALL);
                 }
@@ -123,7 +127,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
     // Use long election timeouts, so that a slow disk on the test machine causes no election.
     (quorum.timings.election_timeout_min_ms, quorum.timings.election_timeout_max_ms) = (1_000, 1_500);
     let mut ways = far_apart(&mut quorum, [LONG; 3]).await;
-    let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
+    let active = raftsman_env::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
     let mut broker = session(&mut client, 1, epoch).await;
@@ -152,7 +156,7 @@ async fn controllers_far_apart_commit_and_replace_a_dead_one() {
 async fn an_entry_that_takes_several_heartbeat_intervals_on_the_link_is_committed() {
     let mut quorum = Quorum::long_timeout(3);
     let _ways = far_apart(&mut quorum, [SLOW; 3]).await;
-    let active = tokio::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
+    let active = raftsman_env::time::timeout(LIMIT, quorum.until_whole()).await.expect("they form a cluster");
     let mut client = quorum.nodes[active].client().await;
     let epoch = register(&mut client, 1).await;
     let mut broker = session(&mut client, 1, epoch).await;

@@ -1,6 +1,7 @@
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_controller::RaftTimings;
+use raftsman_env::time::Instant;
 use raftsman_rpc::controller as pb;
 
 use crate::quorum::brokers::{create_topic, register, session};
@@ -69,7 +70,7 @@ async fn a_restarted_active_controller_that_is_alone_rejects_requests_at_once() 
         assert_eq!(described.active_controller, None, "it has heard from nobody");
         let sender = Some(pb::Sender { cluster_id: String::new(), broker_id: 1, broker_epoch: 1 });
         let request = client.allocate_producer_ids(pb::AllocateProducerIdsRequest { sender });
-        let rejected = tokio::time::timeout(Duration::from_secs(5), request).await.expect("an answer at once");
+        let rejected = raftsman_env::time::timeout(Duration::from_secs(5), request).await.expect("an answer at once");
         assert_eq!(rejected.unwrap_err().code(), tonic::Code::Unavailable);
     }
     quorum.start((active + 1) % 3);
@@ -165,5 +166,5 @@ async fn until(what: &str, condition: impl Fn() -> bool) {
             look.tick().await;
         }
     };
-    tokio::time::timeout(crate::quorum::cluster::LIMIT, holds).await.expect(what);
+    raftsman_env::time::timeout(crate::quorum::cluster::LIMIT, holds).await.expect(what);
 }

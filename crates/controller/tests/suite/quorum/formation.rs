@@ -55,7 +55,7 @@ async fn a_new_cluster_has_the_initial_users_of_all_that_form_it() {
 async fn a_minority_forms_nothing() {
     let mut quorum = Quorum::of(3);
     quorum.start(1);
-    let waited = tokio::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
+    let waited = raftsman_env::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
     assert!(waited.is_err(), "one of three must not form a cluster");
     assert_eq!(quorum.nodes[1].health().voters, 0);
     quorum.start(0);
@@ -205,10 +205,10 @@ async fn a_voter_moves_while_its_list_has_an_old_address_of_the_leader() {
     let metrics = quorum.nodes[moved].handle.as_ref().unwrap().metrics();
     let votes = async {
         while metrics.why_not_voting().is_some() {
-            tokio::time::sleep(LIMIT / 1000).await;
+            raftsman_env::time::sleep(LIMIT / 1000).await;
         }
     };
-    tokio::time::timeout(LIMIT, votes).await.expect("the moved controller rejoins and catches up");
+    raftsman_env::time::timeout(LIMIT, votes).await.expect("the moved controller rejoins and catches up");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -276,14 +276,14 @@ async fn nothing_forms_from_different_lists_until_they_agree() {
 
 /// Asserts that no cluster forms within two seconds, which is longer than formation normally takes.
 async fn assert_nothing_forms(quorum: &Quorum) {
-    let waited = tokio::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
+    let waited = raftsman_env::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
     assert!(waited.is_err(), "a cluster was formed");
 }
 
 async fn members(quorum: &Quorum, index: usize) -> Vec<i32> {
     let mut client = quorum.nodes[index].client().await;
     let asked = client.describe_quorum(raftsman_rpc::controller::DescribeQuorumRequest {});
-    let reply = tokio::time::timeout(LIMIT, asked).await.unwrap().unwrap().into_inner();
+    let reply = raftsman_env::time::timeout(LIMIT, asked).await.unwrap().unwrap().into_inner();
     let mut members: Vec<i32> = reply.members.iter().map(|member| member.node_id).collect();
     members.sort_unstable();
     members

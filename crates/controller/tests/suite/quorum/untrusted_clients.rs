@@ -4,10 +4,10 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use raftsman_controller::ListenerLimits;
+use raftsman_env::task::JoinSet;
+use raftsman_env::time::timeout;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 use crate::quorum::brokers::{create_topic, register, session};
 use crate::quorum::cluster::{LIMIT, Quorum};

@@ -1,8 +1,9 @@
 //! Tests of adding and removing voters with AddRaftVoter and RemoveRaftVoter.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_controller::{ControllerConfig, Voter};
+use raftsman_env::time::Instant;
 use raftsman_protocol::messages::add_raft_voter::AddRaftVoterRequest;
 use raftsman_protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use raftsman_protocol::{Message, Reader, Request, Writer};
@@ -33,10 +34,10 @@ async fn forward<R: Request>(nodes: &[&Node], request: &R) -> R::Response {
                     Err(status) => assert_eq!(status.code(), Code::Unavailable, "{status}"),
                 }
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            raftsman_env::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    let reply = tokio::time::timeout(LIMIT, asking).await.expect("one of them is active");
+    let reply = raftsman_env::time::timeout(LIMIT, asking).await.expect("one of them is active");
     assert_eq!(reply.error_code, 0, "{}", reply.error_message);
     R::Response::decode(&mut Reader::new(reply.body), 0).unwrap()
 }
@@ -107,10 +108,10 @@ async fn until_known(node: &Node, other: &Node) {
             if quorum.members.iter().any(|member| member.address == address) {
                 return;
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            raftsman_env::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(LIMIT, asking)
+    raftsman_env::time::timeout(LIMIT, asking)
         .await
         .unwrap_or_else(|_| panic!("waited {LIMIT:?} in vain for {} to know {address}", node.id));
 }

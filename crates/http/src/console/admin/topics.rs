@@ -7,9 +7,9 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use raftsman_client::{ConfigChange, ConfigResource, NewTopic, Offsets, ResourceKind};
+use raftsman_env::time::Instant;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde::Deserialize;
-use tokio::time::Instant;
 
 use super::{outcome, parse};
 use crate::console::Shared;

@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use parking_lot::Mutex;
 use raftsman_broker::api::BrokerState;
 use raftsman_client::group_lag::Stall;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_metadata::{ConfigResourceType, MetadataImage, Resource};
 use raftsman_settings::group;
 use serde_json::{Value, json};
@@ -59,7 +60,7 @@ impl History {
     pub async fn open(&self) {
         self.viewed.notify_one();
         // After a timeout, the page shows the history with its next refresh.
-        let _ = tokio::time::timeout(OPEN_TIMEOUT, self.is_recording.subscribe().wait_for(|it| *it)).await;
+        let _ = timeout(OPEN_TIMEOUT, self.is_recording.subscribe().wait_for(|it| *it)).await;
     }
 
     /// The trend of a group in the topics that the user may describe.

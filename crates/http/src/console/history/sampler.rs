@@ -9,9 +9,9 @@ use raftsman_broker::peers::broker_client_id;
 use raftsman_client::Client;
 use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags};
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::MetadataImage;
 use raftsman_types::TopicPartition;
-use tokio::time::{Instant, sleep, timeout};
 
 use super::recorders::Recorders;
 use super::recording::Recording;

@@ -6,7 +6,6 @@ mod sessions;
 pub(crate) mod single_sign_on;
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use axum::Extension;
 use axum::body::{Body, to_bytes};
@@ -14,8 +13,9 @@ use axum::extract::State;
 use axum::http::header::{COOKIE, ORIGIN, RETRY_AFTER, SET_COOKIE};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use parking_lot::Mutex;
 use raftsman_config::SingleSignOn;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
 use raftsman_net::listener::IsEncrypted;
 use raftsman_sasl::IdToken;

@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use raftsman_env::random::random;
+use raftsman_env::time::Instant;
 use raftsman_sasl::IdToken;
 
 /// The longest life of a session.
@@ -46,7 +48,7 @@ impl<C: PartialEq> Sessions<C> {
         self.0.retain(|_, session| !session.has_expired(now));
         self.make_space(SESSIONS_PER_USER, |session| *session.user == *user);
         self.make_space(MAX_SESSIONS, |_| true);
-        let token = BASE64_URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
+        let token = BASE64_URL_SAFE_NO_PAD.encode(random::<[u8; 32]>());
         self.0.insert(token.clone(), Session { user: user.into(), credential, claims, began: now, used: now });
         token
     }

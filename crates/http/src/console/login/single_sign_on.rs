@@ -4,7 +4,7 @@
 //! [`finish`]. A redirect directly to the API would lack the `SameSite=Strict` cookie. The node keeps no token.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use axum::Extension;
 use axum::body::Body;
@@ -12,8 +12,10 @@ use axum::extract::State;
 use axum::http::header::SET_COOKIE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{AppendHeaders, IntoResponse, Response};
-use parking_lot::Mutex;
 use raftsman_config::SingleSignOn;
+use raftsman_env::random::random;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::{Attempt, AuthenticationLog, OidcError};
 use raftsman_sasl::{Discovery, IdToken, Identity, Rejection, TokenRequest};
@@ -161,7 +163,7 @@ impl RelyingParty {
         let token = self.redeem(&discovery, code, &pending.secret().verifier()).await?;
         // Logins are rare, so no cache has to follow the rotation of keys.
         let keys = self.config.provider.fetch_keys(&discovery).await?;
-        let checked = rules.check(&token, &pending.secret().nonce(), &keys, SystemTime::now().into());
+        let checked = rules.check(&token, &pending.secret().nonce(), &keys, system_time().into());
         checked.map_err(|rejection| LoginError(StatusCode::UNAUTHORIZED, rejection))
     }
 
@@ -238,7 +240,7 @@ pub(crate) async fn start(
 ) -> Result<Response, Failure> {
     let party = party_of(&console)?;
     let Start { return_to } = read_json(body).await.ok_or_else(|| Failure::bad_request("the body needs returnTo"))?;
-    let pending = PendingLogin::begin(rand::random(), return_to, SystemTime::now().into());
+    let pending = PendingLogin::begin(random(), return_to, system_time().into());
     let pending =
         pending.map_err(|why| party.report(&caller, LoginError(StatusCode::BAD_REQUEST, Rejection::because(why))))?;
     let url = party.authorization_url(&pending).await.map_err(|error| party.report(&caller, error))?;
@@ -256,7 +258,7 @@ pub(crate) async fn finish(
         read_json(body).await.ok_or_else(|| Failure::bad_request("the body needs code and state"))?;
     let cookie = cookies(&headers).find(|(name, _)| *name == party.cookie_name()).map(|(_, value)| value);
     // A wrong state keeps the cookie, so that a link from another site cannot cancel a login.
-    let pending = PendingLogin::resume(cookie, &redirect.state, SystemTime::now().into());
+    let pending = PendingLogin::resume(cookie, &redirect.state, system_time().into());
     let pending = pending.map_err(|why| party.report(&caller, rejected(why)))?;
     let used_up = (SET_COOKIE, party.cookie("", 0));
     let claims = match party.authenticate(&pending, &redirect).await.and_then(|claims| admit(&console, party, claims)) {

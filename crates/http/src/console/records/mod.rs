@@ -19,10 +19,10 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use raftsman_client::scan::Direction;
 use raftsman_client::{Client, OffsetAt};
+use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, sleep, timeout};
 
 use super::Shared;
 use super::query::Query;

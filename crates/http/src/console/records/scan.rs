@@ -1,10 +1,11 @@
 //! Searches one partition, a piece at a time.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_client::ConsumerRecord;
 use raftsman_client::scan::{Cursor, Direction, Read, ScanOptions, Status};
+use raftsman_env::time::Instant;
 use raftsman_types::TopicPartition;
 use serde_json::Value;
 

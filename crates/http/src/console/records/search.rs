@@ -1,9 +1,10 @@
 //! Searches several partitions together, and merges what is found by time.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_client::scan::{Direction, Read};
+use raftsman_env::time::Instant;
 use serde_json::Value;
 
 use super::scan::{Scan, Search};

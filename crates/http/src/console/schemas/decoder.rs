@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use raftsman_broker::schemas::large;
 use raftsman_client::ConsumerRecord;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::timeout;
 use raftsman_schemas::Schema;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId, Unframed};
 use raftsman_schemas::registry::{Registry, SchemaHandle, Subject, Version};
 use raftsman_types::{SubjectNameStrategy, is_internal_topic};
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
 
 use super::Schemas;
 

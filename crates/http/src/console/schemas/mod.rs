@@ -12,6 +12,8 @@ use axum::http::StatusCode;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use raftsman_broker::schemas::{SchemaService, large};
+use raftsman_env::task::spawn_blocking;
+use raftsman_env::time::timeout;
 use raftsman_net::panics::contain;
 use raftsman_schemas::readable::InputNotation;
 use raftsman_schemas::registry::{Registry, SchemaHandle, Subject, Version, wire};
@@ -20,7 +22,6 @@ use raftsman_types::Caller;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
-use tokio::time::timeout;
 
 use super::Shared;
 use super::query::Query;
@@ -150,7 +151,7 @@ impl<'a> Schemas<'a> {
         let failed = |why: String| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, why);
         let computed = match is_large {
             true => large::run(work).await.map_err(|_| failed(large::FAILED.to_owned()))?,
-            false => tokio::task::spawn_blocking(work).await.map_err(|why| failed(why.to_string()))?,
+            false => spawn_blocking(work).await.map_err(|why| failed(why.to_string()))?,
         };
         computed.map_err(|why| failed(why.to_string()))
     }

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::boxed;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use raftsman_net::panics::contain_future;
-use raftsman_net::runtime::boxed;
 use raftsman_types::{Principal, UserGroups};
 use tokio::sync::{MutexGuard, Notify, watch};
-use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::session::Session;
 use crate::proxy::call::{Call, WAIT_TIMEOUT};
@@ -107,7 +107,7 @@ impl Instance {
         }
         all.insert(key.clone(), self.clone());
         proxy.metrics.update(|figures| figures.consumers += 1);
-        tokio::spawn(boxed(async move {
+        raftsman_env::task::spawn(boxed(async move {
             let outcome = contain_future("a consumer of the REST proxy", self.run(&creator, &mut is_stopping)).await;
             creator.proxy.instances.all.lock().remove(&key);
             creator.proxy.metrics.update(|figures| figures.consumers -= 1);

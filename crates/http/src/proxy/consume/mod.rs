@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use raftsman_client::{ClientOptions, ConsumerOptions, GroupOptions, OffsetReset, StartAt};
+use raftsman_env::random::random;
 use raftsman_metadata::{NamePattern, Operation, Resource};
 use raftsman_types::{TopicPartition, validate_topic_name};
 use serde_json::{Value, json};
@@ -47,7 +48,7 @@ pub(crate) async fn create(call: Call, body: Body) -> HandlerResult {
     // Clients of other proxies send further settings.
     let ([name, format, timeout], _) = settings.pick(["name", "format", "consumer.request.timeout.ms"])?;
     let name = name.text()?.filter(|name| !name.is_empty());
-    let name = name.unwrap_or_else(|| format!("rest-consumer-{:032x}", rand::random::<u128>()));
+    let name = name.unwrap_or_else(|| format!("rest-consumer-{:032x}", random::<u128>()));
     let group = call.parameter("group");
     if name.len().max(group.len()) > MAX_NAME_BYTES {
         return Err(Failure::new(422, format!("a name may have at most {MAX_NAME_BYTES} bytes")));

@@ -12,12 +12,12 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use raftsman_client::{ConsumerRecord, StartAt};
+use raftsman_env::time::{Instant, sleep, timeout_at};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout_at};
 
 use super::instances::Instance;
 use super::positions::Receipt;
@@ -159,7 +159,7 @@ impl Page<'_> {
                 Err(_) => return Ok(index),
             }
             (self.space, self.count) = (self.space.saturating_sub(size), self.count + 1);
-            tokio::task::consume_budget().await;
+            raftsman_env::task::consume_budget().await;
         }
         Ok(records.len())
     }

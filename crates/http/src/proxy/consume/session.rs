@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, Fetcher, GroupOptions, Membership, StartAt};
+use raftsman_env::time::Instant;
 use raftsman_metadata::{NamePattern, Operation};
 use raftsman_types::{TopicId, TopicPartition, is_internal_topic};
-use tokio::time::Instant;
 
 use super::positions::{Offsets, Positions};
 use crate::proxy::call::Call;

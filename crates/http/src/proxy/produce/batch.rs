@@ -4,9 +4,9 @@ use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use raftsman_client::{Acked, ProducerRecord};
+use raftsman_env::time::Instant;
 use raftsman_schemas::registry::wire::Part;
 use serde_json::json;
-use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
 use super::{BODY_BYTES, Placement, RESPONSE_FIELDS_BYTES, find_topic, headers, memory_of};
@@ -64,7 +64,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     drop(body);
     let metrics = call.proxy.metrics.clone();
     let written = async move { write(&user, records, &metrics).await.into_response([keys, values], charge) };
-    tokio::spawn(written).await.map_err(|error| Failure::new(500, error.to_string()))
+    raftsman_env::task::spawn(written).await.map_err(|error| Failure::new(500, error.to_string()))
 }
 
 fn choose(part: Part, is_used: bool, format: DataFormat, text: Field<'_>, id: Field<'_>) -> Result<Choice, Failure> {

@@ -11,6 +11,7 @@ pub(crate) mod stream;
 use std::sync::Arc;
 
 use raftsman_client::{ClientOptions, ProducerRecord, partition_for_key};
+use raftsman_env::random::random_range;
 use raftsman_metadata::TopicImage;
 use raftsman_types::{ErrorCode, validate_topic_name};
 
@@ -51,7 +52,7 @@ struct Placement {
 impl Placement {
     fn new(topic: Arc<TopicImage>) -> Placement {
         let count = topic.partitions.len().max(1) as i32;
-        let first = rand::random_range(0..count);
+        let first = random_range(0..count);
         let has_leader = |index: &i32| topic.partition(*index).is_some_and(|partition| partition.leader.is_some());
         Placement { for_keyless: (first..count).chain(0..first).find(has_leader).unwrap_or(first), topic }
     }

@@ -3,19 +3,19 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use axum::body::{Body, BodyDataStream};
 use axum::response::Response;
 use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat, Utc};
 use raftsman_client::{Delivery, ProducerRecord};
-use raftsman_net::runtime::boxed;
+use raftsman_env::runtime::boxed;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::SubjectNameStrategy;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
-use tokio::time::Instant;
 
 use super::encoder::{Choice, Encoder};
 use super::{BODY_BYTES, Placement, RESPONSE_FIELDS_BYTES, find_topic, headers, memory_of};
@@ -58,7 +58,7 @@ pub(crate) async fn produce(call: Call, body: Body) -> HandlerResult {
     let metrics = call.proxy.metrics.clone();
     let mut writer = Writer { call, user, placement, encoders: [None, None], refreshed: Instant::now() };
     let ((sent, settling), (lines, mut unread)) = (mpsc::channel(IN_FLIGHT), mpsc::channel(UNREAD_LINES));
-    tokio::spawn(boxed(async move {
+    raftsman_env::task::spawn(boxed(async move {
         tokio::join!(writer.write_all(first, objects, sent), respond_to_all(settling, lines, metrics))
     }));
     let lines =
@@ -234,7 +234,7 @@ impl Writer {
 }
 
 fn time(given: Field<'_>) -> Result<DateTime<Utc>, Failure> {
-    let Some(text) = given.unquoted() else { return Ok(SystemTime::now().into()) };
+    let Some(text) = given.unquoted() else { return Ok(system_time().into()) };
     let time = text.parse().map_or_else(|_| text.parse().ok(), DateTime::from_timestamp_millis);
     (time.filter(|time| time.timestamp_millis() >= 0)).ok_or_else(|| {
         given.invalid("must be a timestamp, such as 2026-01-31T12:00:00Z or milliseconds since the Unix epoch")

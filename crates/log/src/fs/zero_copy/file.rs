@@ -1,12 +1,13 @@
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use raftsman_env::sync::RwLock;
 use raftsman_types::Offset;
 
-use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy, lock};
+use super::{MIN_PINNED_BYTES, PinnedBatches, Watch, ZeroCopy};
 use crate::fs::File;
 use crate::fs::real::RealFile;
 
@@ -50,7 +51,7 @@ impl ZeroCopyFile {
         }
         let Some(watch) = self.watch() else { return };
         let now = watch.tracker.now();
-        let mut state = lock(&watch.state);
+        let mut state = watch.state.lock();
         for piece in pieces {
             state.spans.add(position, piece, now);
             position += piece.len() as u64;
@@ -61,7 +62,7 @@ impl ZeroCopyFile {
     pub(crate) fn has_verified_batches(&self) -> bool {
         self.watch().is_some_and(|watch| {
             watch.tracker.refresh();
-            lock(&watch.state).spans.has_at_least(MIN_PINNED_BYTES)
+            watch.state.lock().spans.has_at_least(MIN_PINNED_BYTES)
         })
     }
 
@@ -70,9 +71,9 @@ impl ZeroCopyFile {
     /// reports any error.
     pub(crate) fn pin(&self, range: Range<u64>, upto: Offset, file_bytes: u64) -> Option<PinnedBatches> {
         let watch = self.watch()?;
-        let _access = self.access.try_write().ok()?;
+        let _access = self.access.try_write()?;
         let verified_end = || {
-            let state = lock(&watch.state);
+            let state = watch.state.lock();
             state.spans.end_within(range.clone(), upto).filter(|_| state.other_handles == 0)
         };
         watch.tracker.refresh();
@@ -94,7 +95,7 @@ impl ZeroCopyFile {
     }
 
     fn access_at<T>(&self, position: u64, length: usize, call: impl FnOnce() -> T) -> T {
-        let _access = self.access.read().unwrap_or_else(PoisonError::into_inner);
+        let _access = self.access.read();
         self.detect_disk_reads(position, length, call)
     }
 
@@ -114,7 +115,7 @@ impl ZeroCopyFile {
 
     fn forget(&self, range: Range<u64>) {
         if let Some(watch) = self.watch() {
-            lock(&watch.state).spans.remove(range.start - range.start % MAX_BLOCK_BYTES..range.end);
+            watch.state.lock().spans.remove(range.start - range.start % MAX_BLOCK_BYTES..range.end);
         }
     }
 }

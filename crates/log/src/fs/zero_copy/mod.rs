@@ -18,10 +18,11 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Range;
 use std::os::fd::BorrowedFd;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Instant;
+use std::sync::{Arc, OnceLock};
 use std::{fs, io};
 
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_records::{PinnedBytes, PinnedPages};
 use raftsman_types::Offset;
 
@@ -137,7 +138,7 @@ impl Tracker {
         self.cache.check_support(file)?;
         let readahead_bytes = self.cache.readahead_bytes(file).unwrap_or(u64::MAX);
         self.refresh();
-        let mut watched = lock(&self.watched);
+        let mut watched = self.watched.lock();
         let id = self.cache.watch(file)?;
         // inotify returns the same watch ID for all handles of a file, so only one handle can be registered.
         let Entry::Vacant(entry) = watched.by_id.entry(id) else { return Err(io::ErrorKind::AlreadyExists.into()) };
@@ -148,9 +149,9 @@ impl Tracker {
     /// That applies to batches that were verified about `MAX_AGE_SECONDS` ago, and to all batches of a file that was
     /// opened or closed through another handle.
     fn refresh(&self) {
-        let mut watched = lock(&self.watched);
+        let mut watched = self.watched.lock();
         let events = self.cache.take_events(&mut |id, event| {
-            let Some(mut state) = watched.by_id.get(&id).map(|state| lock(state)) else { return };
+            let Some(mut state) = watched.by_id.get(&id).map(|state| state.lock()) else { return };
             state.spans.clear();
             state.other_handles = match event {
                 FileEvent::Opened => state.other_handles + 1,
@@ -159,13 +160,13 @@ impl Tracker {
         });
         if let Err(error) = events {
             tracing::debug!("file events were lost, so all cached batches will be verified again: {error}");
-            watched.by_id.values().for_each(|state| lock(state).spans.clear());
+            watched.by_id.values().for_each(|state| state.lock().spans.clear());
         }
         let now = self.now();
         if now >= watched.next_expiry {
             watched.next_expiry = now + EXPIRY_INTERVAL_SECONDS;
             let oldest = watched.next_expiry.saturating_sub(MAX_AGE_SECONDS);
-            watched.by_id.values().for_each(|state| lock(state).spans.remove_older_than(oldest));
+            watched.by_id.values().for_each(|state| state.lock().spans.remove_older_than(oldest));
         }
     }
 
@@ -205,7 +206,7 @@ impl Tracker {
 
 impl Drop for Watch {
     fn drop(&mut self) {
-        let mut watched = lock(&self.tracker.watched);
+        let mut watched = self.tracker.watched.lock();
         watched.by_id.remove(&self.id);
         if let Err(error) = self.tracker.cache.unwatch(self.id) {
             tracing::debug!("could not stop watching a segment file: {error}");
@@ -247,7 +248,7 @@ struct ChargedPages {
 
 impl PinnedPages for ChargedPages {
     fn send(&self, socket: BorrowedFd<'_>, length: usize) -> io::Result<usize> {
-        let mut slot = lock(&self.pipe);
+        let mut slot = self.pipe.lock();
         let Some(open) = &mut *slot else { return Ok(0) };
         let sent = open.pipe.send(socket, length)?;
         open.unsent -= sent;
@@ -256,9 +257,4 @@ impl PinnedPages for ChargedPages {
         }
         Ok(sent)
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Poisoning is harmless: no update can panic halfway.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

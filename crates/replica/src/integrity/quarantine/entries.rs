@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory, QuarantineKind, Quarantined};
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, Log, LogError, ReadError, SegmentRepair, StorageError};
 use raftsman_metadata::PartitionImage;

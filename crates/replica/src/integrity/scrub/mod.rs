@@ -11,7 +11,7 @@ pub(crate) mod verifying;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use raftsman_env::sync::{Condvar, Mutex};
 use raftsman_types::{Counter, DirectoryId, TopicIdPartition};
 
 use self::schedule::{ScrubProgress, ScrubSettings};

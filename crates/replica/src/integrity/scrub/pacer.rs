@@ -1,4 +1,6 @@
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use raftsman_env::time::Instant;
 
 /// How many bytes the scrubber reads before it pauses to stay within its rate limit.
 const STEP_BYTES: u64 = 1 << 20;

@@ -3,8 +3,9 @@
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_log::{StateFile, StoredState};
 use raftsman_types::Offset;
 

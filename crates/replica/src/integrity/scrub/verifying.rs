@@ -5,8 +5,10 @@
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use raftsman_env::runtime::Handle;
+use raftsman_env::time::Instant;
 use raftsman_records::{BatchHeader, crc32c, split_batches};
 use raftsman_tiering::Examined;
 use raftsman_types::{Offset, TopicIdPartition};
@@ -217,7 +219,7 @@ fn verify_piece(
     read_bytes: &mut u64,
     pace: &mut dyn FnMut(u64) -> bool,
 ) -> Result<Offset, ScrubError> {
-    let runtime = tokio::runtime::Handle::try_current().map_err(|_| ScrubError::Stopped)?;
+    let runtime = Handle::try_current().ok_or(ScrubError::Stopped)?;
     // Spawn a task instead of polling the future directly in `block_on`. At runtime shutdown a task is cancelled,
     // whereas a directly polled timer would panic.
     let replica = Arc::clone(replica);

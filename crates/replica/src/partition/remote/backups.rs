@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::MetadataImage;
 use raftsman_tiering::{BucketError, ListedBackups};
 use raftsman_types::{MonotonicTime, TopicId};

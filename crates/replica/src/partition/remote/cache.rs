@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_tiering::{Address, Object};
 use raftsman_types::{MonotonicTime, TopicIdPartition};
 use tokio::sync::Notify;

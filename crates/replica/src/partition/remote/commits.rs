@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::Notify;

@@ -14,7 +14,8 @@ mod repairing;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use raftsman_env::runtime::Handle;
+use raftsman_env::sync::Mutex;
 use raftsman_log::LogError;
 use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
 use raftsman_settings::node;
@@ -276,8 +277,8 @@ impl ReplicaState {
 /// Runs `work` on a blocking thread, or inline in a simulation, which has no runtime. Returns its
 /// result, or `None` if the broker is stopping.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    match tokio::runtime::Handle::try_current() {
-        Ok(runtime) => runtime.spawn_blocking(work).await.ok(),
-        Err(_) => Some(work()),
+    match Handle::try_current() {
+        Some(runtime) => runtime.spawn_blocking(work).await.ok(),
+        None => Some(work()),
     }
 }

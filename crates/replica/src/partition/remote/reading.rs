@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::runtime::Handle;
+use raftsman_env::time::{sleep, timeout};
 use raftsman_log::AbortedTransaction;
 use raftsman_metadata::RemoteLog;
 use raftsman_net::panics::contain;
@@ -155,7 +157,7 @@ impl Partition {
             }
             if !remote.cache.request(self, address, false, now)? {
                 remote.work.notify_one();
-                let _either = tokio::time::timeout(ASK_AGAIN, loaded).await;
+                let _either = timeout(ASK_AGAIN, loaded).await;
             }
         }
     }
@@ -184,8 +186,8 @@ impl Partition {
             self.on_load_error(&address, &error)
         });
         // Simulations skip `FAILURE_PAUSE`, because they have no tokio runtime.
-        if object.is_err() && tokio::runtime::Handle::try_current().is_ok() {
-            tokio::time::sleep(FAILURE_PAUSE).await;
+        if object.is_err() && Handle::try_current().is_some() {
+            sleep(FAILURE_PAUSE).await;
         }
         remote.cache.end_load((self.at, address), object, self.core.now());
         remote.work.notify_one();

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{LogDirectory, MetaProperties};
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;

@@ -13,13 +13,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResource, MetadataRecord, RemoteLog};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch, split_batches};
 use raftsman_tiering::sim::MemoryBucket;
 use raftsman_tiering::{Bucket, BucketError, BucketFuture, ObjectPrefix, StoredLog};
 use raftsman_types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
-use tokio::time::Instant;
 
 use super::cluster::{AT, Cluster, await_condition, now_ms};
 use crate::{

@@ -147,7 +147,7 @@ fn more_readers_than_the_cache_has_blocks_for_all_get_through() {
     }
     tiering.set(&TIERED);
     tiering.await_off_disks();
-    let positions = parking_lot::Mutex::new([0, 20, 40, 60]);
+    let positions = raftsman_env::sync::Mutex::new([0, 20, 40, 60]);
     await_condition("each has read its quarter", || {
         let mut positions = positions.lock();
         for (position, end) in

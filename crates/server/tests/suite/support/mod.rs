@@ -25,7 +25,7 @@ impl Node {
         let overrides: Vec<_> = overrides.map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         let config = ServerConfig::load(None, &overrides, std::iter::empty()).unwrap().0;
         let handle = Server::start(config, None).unwrap();
-        tokio::time::timeout(WAIT_TIMEOUT, handle.wait_ready()).await.unwrap().unwrap();
+        raftsman_env::time::timeout(WAIT_TIMEOUT, handle.wait_ready()).await.unwrap().unwrap();
         let bootstrap = handle.client_address("PLAINTEXT").unwrap().to_string();
         let client = Client::connect(&bootstrap, ClientOptions::default()).await.unwrap();
         Node { client, handle }
@@ -39,6 +39,6 @@ impl Node {
 
     /// Stops the node with a controlled shutdown, as an operator does.
     pub async fn stop(self) {
-        tokio::task::spawn_blocking(move || self.handle.shutdown(true)).await.unwrap();
+        raftsman_env::task::spawn_blocking(move || self.handle.shutdown(true)).await.unwrap();
     }
 }

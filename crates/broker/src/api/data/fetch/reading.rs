@@ -2,12 +2,13 @@ use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use raftsman_env::task::yield_now;
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_log::Transfer;
 use raftsman_net::Reservation;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest};
 use raftsman_replica::{FetchError, FetchRead, Fetched, Isolation};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, TopicIdPartition};
-use tokio::time::Instant;
 
 use super::empty_batches::{append_records, fetch_records, remove_empty};
 use super::nearest::nearest;
@@ -89,7 +90,7 @@ pub(super) struct PartitionRead {
     is_full: bool,
 }
 
-pub(super) type PartitionReads = HashMap<PartitionNumber, PartitionRead, foldhash::fast::RandomState>;
+pub(super) type PartitionReads = HashMap<PartitionNumber, PartitionRead, raftsman_env::random::FastHashState>;
 
 /// The result of one pass, in which the fetch reads each partition that may have new data.
 #[derive(Default)]
@@ -163,7 +164,7 @@ pub(super) async fn read(
         }
         // If this wait reaches the deadline, the loop reads once more and then responds.
         let until = if pass.bytes > 0 { params.deadline.min(now + MEMORY_CHECK) } else { params.deadline };
-        let _ = tokio::time::timeout_at(reader.delays.take_wakeup(ctx, until), session.waiter.woken()).await;
+        let _ = timeout_at(reader.delays.take_wakeup(ctx, until), session.waiter.woken()).await;
     }
 }
 
@@ -196,7 +197,7 @@ impl Reader<'_> {
         while !is_full && let Some(number) = session.partitions.next_due() {
             if self.pass.bytes >= bytes_at_last_pause + YIELD_AFTER_BYTES {
                 bytes_at_last_pause = self.pass.bytes;
-                tokio::task::yield_now().await;
+                yield_now().await;
             }
             let Some(wanted) = session.partitions.get(number) else { continue };
             let partition = &wanted.partition;

@@ -2,7 +2,7 @@
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::{NO_WORKERS, SETTING_IGNORED};
-use std::time::Instant;
+use raftsman_env::time::Instant;
 
 use raftsman_net::{Dispatcher, Peer};
 

@@ -195,7 +195,7 @@ async fn prepare<R: Request<Response: Debug>>(
         let response = broker.ask(&request, version).await.unwrap();
         match ErrorCode::from_code(code(&response)) {
             ErrorCode::None => return response,
-            ErrorCode::CoordinatorLoadInProgress => tokio::task::yield_now().await,
+            ErrorCode::CoordinatorLoadInProgress => raftsman_env::task::yield_now().await,
             _ => panic!("{response:?}"),
         }
     }

@@ -23,7 +23,7 @@ async fn ask_as<R: Request>(
     let client_id = caller.client_id.as_deref().map(Str::copy_from);
     let header = RequestHeader { api_key: R::KEY.code(), api_version: version, correlation_id: 1, client_id };
     let frame = encode_request(&header, request).unwrap().into_contiguous().slice(4..);
-    let mut connection = crate::api::tests::client(&broker.state, std::time::Instant::now());
+    let mut connection = crate::api::tests::client(&broker.state, raftsman_env::time::Instant::now());
     let reply = connection.dispatch(frame, caller)?.response.await?;
     Ok(decode_response::<R>(reply.frame.unwrap().into_contiguous().slice(4..), version).unwrap().1)
 }

@@ -26,7 +26,7 @@ fn user(name: &str) -> Caller {
 }
 
 fn authenticate(broker: &TestBroker, caller: Caller) {
-    *broker.client.lock() = Box::new(LoggedIn(client(&broker.state, std::time::Instant::now()), caller));
+    *broker.client.lock() = Box::new(LoggedIn(client(&broker.state, raftsman_env::time::Instant::now()), caller));
 }
 
 /// Creates a broker that has a token with the id `id` and the owner `ann`. The listener's default principal is `guest`.

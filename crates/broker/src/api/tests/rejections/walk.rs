@@ -2,8 +2,7 @@
 //! them. The broker's state must not change, and no response may reveal whether a topic, group or transactional id
 //! exists.
 
-use std::time::Instant;
-
+use raftsman_env::time::Instant;
 use raftsman_net::{Dispatcher, Peer};
 use raftsman_protocol::{RequestHeader, encode_request};
 use raftsman_types::{Caller, Principal, TopicIdPartition};

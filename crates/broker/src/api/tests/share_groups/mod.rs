@@ -6,10 +6,11 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Wake, Waker};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_coordinator::share_state::{Action, Key, Request};
+use raftsman_env::time::Instant;
 use raftsman_metadata::{ConfigResource, QuotaKind, features};
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
@@ -62,7 +63,7 @@ async fn join(sole: &SoleBroker, member: &'static str, topic: &'static str) -> S
         if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorLoadInProgress {
             return response;
         }
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
 }
 
@@ -115,7 +116,7 @@ async fn a_member_acquires_nothing_until_the_response_budget_has_space() {
         let mut waiting = pin!(fetch(&sole, member, 0));
         while budget.waits.get() == waits {
             assert!(futures::poll!(waiting.as_mut()).is_pending());
-            tokio::task::yield_now().await;
+            raftsman_env::task::yield_now().await;
         }
         drop(unread);
         let deliveries = if free == 0 { 1 } else { 2 };
@@ -188,7 +189,7 @@ async fn a_topic_that_appears_after_the_subscription_is_read_from_its_first_offs
     sole.add_topic("jobs", TopicId(topic_id));
     produce_to(&sole, "jobs", &["first", "second"]).await;
     while join(&sole, "m1", "jobs").await.assignment.unwrap().topic_partitions.is_empty() {
-        tokio::task::yield_now().await;
+        raftsman_env::task::yield_now().await;
     }
     assert_eq!(acquired(sole.broker.ask(&fetch_request(GROUP, "m1", 0, topic_id), 2).await.unwrap()), [(0, 1, 1)]);
 }

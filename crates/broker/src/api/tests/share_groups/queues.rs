@@ -31,7 +31,7 @@ async fn until(condition: impl Fn() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !condition() {
         assert!(Instant::now() < deadline, "timed out");
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        raftsman_env::time::sleep(Duration::from_millis(5)).await;
     }
 }
 
@@ -119,7 +119,7 @@ async fn a_broker_without_jobs_lets_a_librdkafka_worker_move_on_to_the_next_brok
     reset_offset(&sole, 3).await;
     announce_software(&sole, "librdkafka").await;
     let request = ShareFetchRequest { max_wait_ms: i32::MAX, ..fetch_request(GROUP, "a", 0, AT.topic_id.0) };
-    let response = tokio::time::timeout(Duration::from_secs(60), sole.broker.ask(&request, 2)).await;
+    let response = raftsman_env::time::timeout(Duration::from_secs(60), sole.broker.ask(&request, 2)).await;
     assert_eq!(acquired(response.expect("an early response").unwrap()), []);
 }
 

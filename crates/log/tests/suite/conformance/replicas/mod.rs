@@ -8,12 +8,13 @@ mod replica;
 mod truth;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngSeed, TestRunner};
+use raftsman_env::time::Instant;
 use raftsman_log::sim::{Feature, PairCoverage};
 
 use self::partition::Partition;

@@ -31,7 +31,7 @@ pub(crate) enum Dial {
 /// For a process that is being killed, the kernel still accepts connections until the listener is closed, and then
 /// resets them. A new connection therefore has to stay open for `LIVENESS_WINDOW`.
 pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
-    match tokio::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
+    match raftsman_env::time::timeout(timeout, raftsman_net::connect(host, port, &Security::Plaintext)).await {
         Ok(Ok(connection)) => watch(connection).await,
         Ok(Err(_)) => Dial::ConnectionRefused,
         Err(_) => Dial::NoResponse,
@@ -41,7 +41,7 @@ pub(crate) async fn dial(host: &str, port: u16, timeout: Duration) -> Dial {
 /// Watches a new connection for `LIVENESS_WINDOW`, and reports it as refused if the peer closes it in that time.
 async fn watch(mut connection: Stream) -> Dial {
     let mut first = [0];
-    match tokio::time::timeout(LIVENESS_WINDOW, connection.read(&mut first)).await {
+    match raftsman_env::time::timeout(LIVENESS_WINDOW, connection.read(&mut first)).await {
         Ok(Ok(0) | Err(_)) => Dial::ConnectionRefused,
         // The peer has sent data or has kept the connection open, so it is alive.
         Ok(Ok(_)) | Err(_) => Dial::Connected,
@@ -81,7 +81,7 @@ mod tests {
         let socket = ListeningSocket::bind("127.0.0.1", 0).unwrap();
         let (port, timeout) = (socket.local_addr().unwrap().port(), Duration::from_secs(60));
         let (acceptor, full) = (Acceptor::new("TEST".into(), socket).unwrap(), ControllerLimiter::new(0, timeout));
-        tokio::spawn(serve_controller(acceptor, full.into(), tonic::service::Routes::default(), None));
+        raftsman_env::task::spawn(serve_controller(acceptor, full.into(), tonic::service::Routes::default(), None));
         assert_eq!(dial("127.0.0.1", port, timeout).await, Dial::Connected);
     }
 }

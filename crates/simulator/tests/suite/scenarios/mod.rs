@@ -1,0 +1,3 @@
+//! The tests. Each runs one scenario with a few seeds.
+
+mod records;

@@ -1,0 +1,18 @@
+//! Applications that run while a scenario injects faults, and check what they see.
+
+mod progress;
+mod records;
+
+use std::time::Duration;
+
+use raftsman_client::{Client, ClientOptions};
+
+pub use self::progress::Progress;
+pub use self::records::Records;
+use crate::cluster::Cluster;
+
+/// A client that gives up on a connection after `request_timeout`. It connects from the process that first uses it.
+pub fn client(cluster: &Cluster, client_id: &str, request_timeout: Duration) -> Client {
+    let options = ClientOptions { client_id: client_id.to_owned(), request_timeout, ..ClientOptions::default() };
+    Client::unconnected(&cluster.bootstrap(), options).unwrap()
+}
