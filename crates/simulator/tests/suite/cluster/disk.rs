@@ -1,4 +1,4 @@
-//! A machine's disk: `MemoryFs` and the metadata store, with the time that their calls take.
+//! A machine's disks: `MemoryFs` and the metadata store, with the time that their calls take.
 
 use std::io;
 use std::ops::Range;
@@ -21,10 +21,19 @@ pub const FAST_SYNC: Range<Duration> = Duration::from_micros(100)..Duration::fro
 pub struct Disk {
     pub files: MemoryFs,
     pub files_speed: Arc<Speed>,
+    /// Further disks for log directories. `files` has all paths outside of their mount points.
+    pub mounts: Vec<Mount>,
     pub store: Arc<MemoryStore>,
     pub store_speed: Arc<Speed>,
     /// Holds the metadata snapshots, which are real files.
     pub metadata_directory: PathBuf,
+}
+
+#[derive(Debug, Clone)]
+pub struct Mount {
+    pub path: PathBuf,
+    pub files: MemoryFs,
+    pub speed: Arc<Speed>,
 }
 
 impl Disk {
@@ -34,27 +43,40 @@ impl Disk {
         Disk {
             files: MemoryFs::new(),
             files_speed: Arc::default(),
+            mounts: Vec::new(),
             store: Arc::new(MemoryStore::with_delay(Arc::new(move || speed.wait_half_a_sync()))),
             store_speed,
             metadata_directory: temporary_directory(),
         }
     }
 
+    /// The disk of `files`, and then the mounted ones.
+    pub fn all_mounts(&self) -> Vec<Mount> {
+        let root = Mount { path: "/".into(), files: self.files.clone(), speed: self.files_speed.clone() };
+        std::iter::once(root).chain(self.mounts.clone()).collect()
+    }
+
+    /// The file system of a new process. The files and locks of earlier processes are closed.
     pub fn file_system(&self) -> Arc<dyn FileSystem> {
-        Arc::new(Timed { inner: self.files.clone(), files: self.files.clone(), speed: self.files_speed.clone() })
+        let mounts = self.all_mounts();
+        mounts.iter().for_each(|mount| mount.files.kill());
+        Arc::new(Mounts(mounts))
     }
 
     /// Drops, tears, zeroes or keeps the unsynced data of each file.
     pub fn lose_power(&mut self) {
-        self.files.crash_with(|unsynced| {
-            choose(&[Survival::Lost, Survival::All, Survival::Zeros, Survival::Prefix(random_range(..=unsynced))])
-        });
+        for mount in self.all_mounts() {
+            mount.files.crash_with(|unsynced| {
+                choose(&[Survival::Lost, Survival::All, Survival::Zeros, Survival::Prefix(random_range(..=unsynced))])
+            });
+        }
         self.store = Arc::new(self.store.after_power_cut());
     }
 
     pub fn heal(&self) {
         self.files.set_capacity(None);
-        for speed in [&self.files_speed, &self.store_speed] {
+        let mounted = self.mounts.iter().map(|mount| &mount.speed);
+        for speed in [&self.files_speed, &self.store_speed].into_iter().chain(mounted) {
             speed.set_sync_time(FAST_SYNC);
             speed.set_stalled(false);
         }
@@ -125,58 +147,70 @@ impl<T> Timed<T> {
     }
 }
 
-impl FileSystem for Timed<MemoryFs> {
+#[derive(Debug)]
+struct Mounts(Vec<Mount>);
+
+impl Mounts {
+    fn at(&self, path: &Path) -> Timed<MemoryFs> {
+        let Mount { files, speed, .. } = self.0.iter().rfind(|it| path.starts_with(&it.path)).unwrap_or(&self.0[0]);
+        Timed { inner: files.clone(), files: files.clone(), speed: speed.clone() }
+    }
+}
+
+impl FileSystem for Mounts {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        let files = if matches!(mode, OpenMode::Create | OpenMode::Truncate) { self.write() } else { &self.inner };
-        Ok(self.wrap(files.open(path, mode)?))
+        let disk = self.at(path);
+        let files = if matches!(mode, OpenMode::Create | OpenMode::Truncate) { disk.write() } else { &disk.inner };
+        Ok(disk.wrap(files.open(path, mode)?))
     }
 
     fn create_directories(&self, path: &Path) -> io::Result<()> {
-        self.write().create_directories(path)
+        self.at(path).write().create_directories(path)
     }
 
     fn list_matching(&self, path: &Path, is_wanted: fn(&str) -> bool) -> io::Result<Vec<DirectoryEntry>> {
-        self.inner.list_matching(path, is_wanted)
+        self.at(path).inner.list_matching(path, is_wanted)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.write().rename(from, to)
+        self.at(from).write().rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.write().remove_file(path)
+        self.at(path).write().remove_file(path)
     }
 
     fn remove_directory(&self, path: &Path) -> io::Result<()> {
-        self.write().remove_directory(path)
+        self.at(path).write().remove_directory(path)
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
-        self.sync(|files| files.sync_directory(path))
+        self.at(path).sync(|files| files.sync_directory(path))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
-        self.inner.exists(path)
+        self.at(path).inner.exists(path)
     }
 
     fn modified(&self, path: &Path) -> io::Result<WallTime> {
-        self.inner.modified(path)
+        self.at(path).inner.modified(path)
     }
 
     fn set_modified(&self, path: &Path, time: WallTime) -> io::Result<()> {
-        self.write().set_modified(path, time)
+        self.at(path).write().set_modified(path, time)
     }
 
     fn space(&self, path: &Path) -> io::Result<VolumeSpace> {
-        self.inner.space(path)
+        self.at(path).inner.space(path)
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {
-        Ok(self.wrap(self.inner.open_volume(path)?))
+        let disk = self.at(path);
+        Ok(disk.wrap(disk.inner.open_volume(path)?))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn FileLock>> {
-        self.inner.lock(path)
+        self.at(path).inner.lock(path)
     }
 }
 

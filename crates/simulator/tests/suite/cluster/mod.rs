@@ -2,6 +2,7 @@
 
 mod disk;
 mod node;
+mod storage;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -11,6 +12,7 @@ use raftsman_client::{Client, ClientOptions, NewTopic};
 use raftsman_env::time::sleep;
 use raftsman_sim_env::{Process, choose, millis, uptime};
 
+pub use self::disk::Mount;
 pub use self::node::{BROKER_PORT, CONTROLLER_PORT, Node, NodeId, broker_address, host_of};
 
 /// How long a cluster without faults may take to become fully replicated.

@@ -2,6 +2,7 @@
 
 mod progress;
 mod records;
+mod writer;
 
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use raftsman_client::{Client, ClientOptions};
 
 pub use self::progress::Progress;
 pub use self::records::Records;
+pub use self::writer::{Writer, read_keys};
 use crate::cluster::Cluster;
 
 /// A client that gives up on a connection after `request_timeout`. It connects from the process that first uses it.
