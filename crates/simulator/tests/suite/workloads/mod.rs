@@ -1,5 +1,6 @@
 //! Applications that run while a scenario injects faults, and check what they see.
 
+mod emulated;
 mod progress;
 mod records;
 mod writer;
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions};
 
+pub use self::emulated::{EmulatedClient, Library, LibraryConnection, Role};
 pub use self::progress::Progress;
 pub use self::records::Records;
 pub use self::writer::{Writer, read_keys};
