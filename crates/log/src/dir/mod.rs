@@ -102,11 +102,7 @@ impl LogDirectory {
     /// `InUse`, or an I/O error.
     pub fn open(fs: Arc<dyn FileSystem>, path: impl Into<PathBuf>) -> Result<LogDirectory, DirectoryError> {
         let path = path.into();
-        if !fs.exists(&path).context("check", &path)? {
-            fs.create_directories(&path).context("create", &path)?;
-            let above = parent(&path);
-            fs.sync_directory(above).sync_context(above)?;
-        }
+        create_durably(&*fs, &path)?;
         let lock_path = path.join(LOCK_NAME);
         let lock = match fs.lock(&lock_path) {
             Ok(lock) => lock,
@@ -205,4 +201,22 @@ impl LogDirectory {
         }
         Ok(false)
     }
+}
+
+/// Creates a directory and its missing ancestors. A power loss could remove each of them until its parent is synced.
+fn create_durably(fs: &dyn FileSystem, path: &Path) -> Result<(), DirectoryError> {
+    let mut missing = Vec::new();
+    for directory in path.ancestors() {
+        if directory.as_os_str().is_empty() || fs.exists(directory).context("check", directory)? {
+            break;
+        }
+        missing.push(directory);
+    }
+    if !missing.is_empty() {
+        fs.create_directories(path).context("create", path)?;
+    }
+    for above in missing.into_iter().map(parent) {
+        fs.sync_directory(above).sync_context(above)?;
+    }
+    Ok(())
 }
