@@ -1,7 +1,10 @@
 //! The tests. Each runs one scenario with a few seeds.
 
+mod coordinators;
 mod disks;
+mod first_start;
 mod lasting_faults;
+mod late_requests;
 mod old_data;
 mod produce;
 mod records;

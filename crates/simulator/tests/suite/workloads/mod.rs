@@ -1,8 +1,12 @@
 //! Applications that run while a scenario injects faults, and check what they see.
 
 mod emulated;
+mod group;
 mod progress;
+mod queue;
 mod records;
+mod topic;
+mod transactions;
 mod writer;
 
 use std::time::Duration;
@@ -10,8 +14,12 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientOptions};
 
 pub use self::emulated::{EmulatedClient, Library, LibraryConnection, Role};
+pub use self::group::Group;
 pub use self::progress::Progress;
+pub use self::queue::Queue;
 pub use self::records::Records;
+pub use self::topic::Topic;
+pub use self::transactions::Transactions;
 pub use self::writer::{Writer, read_keys};
 use crate::cluster::Cluster;
 
