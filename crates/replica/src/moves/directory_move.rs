@@ -183,6 +183,10 @@ impl DirectoryMove {
         if let Some(wait) = wait {
             return Ok(wait);
         }
+        // An earlier move may have yet to delete its old log, whose path can be the one that this copy takes.
+        if moves.has_earlier_move(&self.copy) {
+            return Ok(RETRY);
+        }
         let (at, target) = (self.copy.at, self.copy.directory().id);
         if moves.announced(at) != Some(target) {
             // Checkpoint the future replica's recovery point as evidence that the replica existed. If the old directory

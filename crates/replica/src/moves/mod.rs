@@ -78,6 +78,13 @@ impl Moves {
         self.state.lock().running.iter().flatten().any(|replica| Arc::ptr_eq(replica.directory(), directory))
     }
 
+    /// Whether a move of the same partition began before the move of `copy`, and is not over.
+    fn has_earlier_move(&self, copy: &Arc<Partition>) -> bool {
+        let state = self.state.lock();
+        let first = state.running.iter().find(|[_, other]| other.at == copy.at);
+        first.is_some_and(|[_, other]| !Arc::ptr_eq(other, copy))
+    }
+
     pub fn take_replaced(&self, to: DirectoryId) -> Vec<ReplacedLog> {
         self.state.lock().replaced.extract_if(.., |replaced| replaced.to == to).collect()
     }

@@ -35,6 +35,28 @@ fn a_replica_moves_while_it_is_written_to_and_back_again() {
     broker.check("after a restart", "/a");
 }
 
+#[test]
+fn a_move_back_waits_until_the_old_log_is_deleted() {
+    let mut broker = Broker::start();
+    broker.produce("one");
+    broker.move_to("/b").unwrap();
+    while broker.copies() > 0 {
+        broker.settle();
+        broker.replicas.step_move();
+    }
+    // A stalled disk blocks the thread that runs the last step.
+    let replicas = Arc::clone(&broker.replicas.manager().inner);
+    let blocked = replicas.moves.take_due(replicas.core.now()).unwrap();
+    broker.move_to("/a").unwrap();
+    for _ in 0..20 {
+        broker.settle();
+        broker.replicas.step_move();
+    }
+    replicas.moves.step(blocked, &replicas.core, replicas.directories.opened());
+    broker.finish_move();
+    broker.check("moved back", "/a");
+}
+
 /// Kills the broker, or cuts its power, after each possible number of move steps. The move must continue after the
 /// restart.
 #[test]

@@ -3,14 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use raftsman_client::Acks;
+use raftsman_client::{Acks, ClientError};
 use raftsman_env::time::sleep;
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
-use raftsman_sim_env::{for_each_seed, millis, uptime};
+use raftsman_sim_env::{choose, for_each_seed, millis, one_in, uptime};
+use raftsman_types::TopicPartition;
 
-use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, Mount, NodeId};
-use crate::workloads::Writer;
+use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, Mount, NodeId, RECOVERY_LIMIT};
+use crate::faults::Fault;
+use crate::workloads::{Progress, Records, Writer};
 
 /// The broker with two disks. It is no controller.
 const BROKER: NodeId = 2;
@@ -24,6 +26,15 @@ async fn start(nodes: i32, settings: &[(&str, &str)]) -> (Cluster, Mount) {
     (cluster, second)
 }
 
+/// Fails if the broker is unreachable.
+async fn request_moves(cluster: &Cluster, id: NodeId, moves: &[(TopicPartition, String)]) -> Result<(), ClientError> {
+    let admin = cluster.admin();
+    admin.refresh(0, &[]).await?;
+    let results = admin.alter_replica_log_dirs(id, moves).await?;
+    tracing::info!("broker {id} moves {moves:?}: {results:?}");
+    Ok(())
+}
+
 /// Moves the broker's replica while it is written, and returns as soon as the copy has been renamed.
 async fn move_replica(cluster: &Cluster, writer: &mut Writer, files: &MemoryFs, directory: &Path) {
     writer.write(10).await;
@@ -31,11 +42,9 @@ async fn move_replica(cluster: &Cluster, writer: &mut Writer, files: &MemoryFs, 
     let moves = [(writer.at.clone(), directory.display().to_string())];
     let moved = async {
         let started = uptime();
-        let admin = cluster.admin();
-        admin.refresh(0, &[]).await.unwrap();
-        let results = admin.alter_replica_log_dirs(BROKER, &moves).await.unwrap();
+        request_moves(cluster, BROKER, &moves).await.unwrap();
         while !files.exists(&path).unwrap() {
-            assert!(uptime() - started < Duration::from_secs(10), "the replica has not moved: {results:?}");
+            assert!(uptime() - started < Duration::from_secs(10), "the replica has not moved");
             sleep(millis(0..2)).await;
         }
     };
@@ -85,6 +94,24 @@ fn a_replica_that_has_left_a_failing_disk_is_still_flushed() {
     });
 }
 
+#[test]
+#[ignore = "slow"]
+fn a_replica_moves_back_before_a_slow_disk_has_completed_its_move() {
+    for_each_seed(0..2, || async {
+        let (mut cluster, second) = start(2, &[]).await;
+        let first = cluster.node(BROKER).disk.files.clone();
+        let mut writer = Writer::new(&cluster, "orders", &[BROKER], Acks::Leader, WRITTEN).await;
+        move_replica(&cluster, &mut writer, &first, Path::new(LOG_DIRECTORY)).await;
+        move_replica(&cluster, &mut writer, &second.files, &second.path).await;
+        second.speed.set_sync_time(Duration::from_millis(150)..Duration::from_millis(200));
+        // An append waits until the copy has replaced the log. The old log is deleted after one more sync.
+        writer.write(1).await;
+        request_moves(&cluster, BROKER, &[(writer.at.clone(), LOG_DIRECTORY.to_owned())]).await.unwrap();
+        writer.write_while(sleep(Duration::from_secs(1))).await;
+        expect_periodic_flushes(cluster, writer).await;
+    });
+}
+
 /// Starts a cluster in which the leader of the writer's partition is on the second disk.
 async fn start_with_leader_on_second_disk() -> (Cluster, Mount, Writer) {
     let (cluster, second) = start(3, &[]).await;
@@ -124,5 +151,45 @@ fn a_hung_disk_goes_offline_and_returns_without_a_restart() {
         writer.expect_state(Duration::from_secs(10), |state| state.isr.contains(&BROKER)).await;
         writer.finish().await;
         healthy.finish().await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn moves_between_failing_disks_lose_no_record() {
+    for_each_seed(0..1, || async {
+        let (mut cluster, progress) = (Cluster::start(Layout::THREE, &[]).await, Progress::default());
+        let mut disks = Vec::new();
+        for id in cluster.brokers() {
+            disks.push((id, cluster.add_log_directory(id).await));
+        }
+        let records = Records::start(&mut cluster, &progress, "orders", &[], millis(500..3000)).await;
+        for _ in 0..5 {
+            let (id, second) = choose(&disks);
+            let directories = [LOG_DIRECTORY.to_owned(), second.path.display().to_string()];
+            let moved = |partition| (TopicPartition { topic: "orders".into(), partition }, choose(&directories));
+            if let Err(error) = request_moves(&cluster, id, &[0, 1, 2].map(moved)).await {
+                tracing::info!("no replica moves: {error}");
+            }
+            sleep(millis(0..choose(&[30, 300]))).await;
+            let has_failed = one_in(2);
+            if has_failed {
+                second.fail()
+            } else {
+                second.speed.set_stalled(true)
+            }
+            sleep(millis(0..choose(&[30, 3000, 13_000]))).await;
+            cluster.inject(choose(&Fault::ALL), choose(&[id, id, 1, 2, 3]));
+            sleep(millis(0..2000)).await;
+            cluster.repair().await;
+            if has_failed {
+                sleep(millis(0..1000)).await;
+                cluster.node(id).kill();
+                second.files.disarm();
+            }
+            cluster.expect_recovery().await;
+        }
+        progress.expect_within(RECOVERY_LIMIT).await;
+        records.finish(&cluster).await;
     });
 }
