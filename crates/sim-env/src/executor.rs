@@ -25,6 +25,8 @@ use crate::worker::{self, Outcome, Worker};
 
 /// The virtual time that a poll takes.
 const POLL_TIME: Duration = Duration::from_micros(2);
+/// Heartbeats would keep a scenario that waits in vain running forever.
+const MAX_DURATION: Duration = Duration::from_secs(1800);
 /// The time of day at which each simulation begins.
 const START: Duration = Duration::from_secs(1_800_000_000);
 
@@ -84,6 +86,7 @@ pub fn run<F: Future<Output: Send> + 'static>(seed: u64, scenario: impl FnOnce()
             executor.advance();
             executor.poll(&mut workers);
             polls += 1;
+            assert!(uptime() < MAX_DURATION, "the scenario has not ended within {MAX_DURATION:?}");
             if let Ok(output) = result.try_recv() {
                 simulation::install(None);
                 return (output, Trace { hash: executor.trace.borrow().finish(), polls, duration: uptime() });
@@ -287,6 +290,8 @@ impl Simulation for Executor {
         let mut waiters = self.waiters.borrow_mut();
         waiters.entry(address).and_modify(|all| all.retain(|it| !it.is_closed())).or_default().push_back(sender);
         drop(waiters);
+        // Every wait takes time, or a loop that waits for less than a nanosecond would never end.
+        let deadline = deadline.map(|deadline| deadline.max(Instant::now() + POLL_TIME));
         let mut is_notified = false;
         self.block_on(
             None,
