@@ -100,6 +100,35 @@ fn transactions_survive_power_cuts_with_durability_written() {
     });
 }
 
+/// While a broker is down, one partition has no leader, and the other one too few in-sync replicas.
+#[test]
+#[ignore = "slow"]
+fn a_commit_waits_for_partitions_that_cannot_take_its_marker() {
+    for_each_seed(0..1, async || {
+        let (mut cluster, _) = start(Layout::THREE, &[]).await;
+        let (client, victim) = (cluster.admin(), choose(&cluster.brokers()));
+        let topics @ [single, strict] = ["single", "strict"].map(|name| Topic { name, partitions: 1 });
+        cluster.create_topic(single.name, 1, &[("min.insync.replicas", "1")]).await;
+        cluster.create_topic(strict.name, 1, &[("min.insync.replicas", "3")]).await;
+        client.alter_reassignments(&[(single.partition(0), Some(vec![victim]))]).await.unwrap();
+        let mut producer = Transactions::producer(&client, "writer").await;
+        let mut transaction = producer.begin().await.unwrap();
+        for topic in topics {
+            transaction.send(topic.record(0, "record")).await.unwrap().await.unwrap();
+        }
+        cluster.inject(Fault::Kill, victim);
+        sleep(millis(3000..4000)).await;
+        transaction.commit().await.unwrap();
+        sleep(millis(500..2000)).await;
+        cluster.expect_recovery().await;
+        // A new producer waits until the coordinator has completed the transaction.
+        Transactions::producer(&client, "writer").await;
+        for topic in topics {
+            assert_eq!(topic.read(&cluster).await.len(), 1, "the transaction is still open in {}", topic.name);
+        }
+    });
+}
+
 #[test]
 #[ignore = "slow"]
 fn a_queue_does_every_job_in_the_order_of_its_key() {

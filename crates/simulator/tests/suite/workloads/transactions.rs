@@ -9,8 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use raftsman_client::{
-    Client, ClientError, FeatureUpdate, FeatureUpgrade, GroupMetadata, ProducerOptions, TransactionHistory,
-    TransactionNumber, TransactionOptions, TransactionOutcome, TransactionalProducer,
+    Client, ClientError, FeatureUpdate, FeatureUpgrade, GroupMetadata, GroupOptions, Membership, ProducerOptions,
+    TransactionHistory, TransactionNumber, TransactionOptions, TransactionOutcome, TransactionalProducer,
 };
 use raftsman_env::random::random_range;
 use raftsman_env::time::sleep;
@@ -169,8 +169,10 @@ impl Writer {
         if wants_commit { transaction.commit().await } else { transaction.abort().await }
     }
 
+    /// Names the partition, because a request for all offsets omits one whose first commit is pending.
     async fn stable_offset(&self) -> Option<i64> {
-        let offsets = self.client.offsets_with_metadata(&self.id, true).await.unwrap();
-        offsets.get(&TOPIC.partition(0)).map(|(committed, _)| committed.offset)
+        let options = GroupOptions { group_id: self.id.clone(), ..GroupOptions::default() };
+        let offsets = Membership::new(self.client.clone(), options).fetch_offsets(&[TOPIC.partition(0)]).await;
+        offsets.unwrap().into_values().next()
     }
 }
