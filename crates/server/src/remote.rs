@@ -7,9 +7,11 @@ use raftsman_broker::config::{MemoryBudgets, RemoteConfig};
 use raftsman_broker::{BrokerHandle, metadata_is_current};
 use raftsman_bucket::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_config::{ConfigError, ServerConfig};
+use raftsman_env::process::substitute;
 use raftsman_env::random::random;
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_settings::{Setting, node, topic};
+use raftsman_tiering::Bucket;
 
 use crate::memory::{budgets, memory_limit};
 
@@ -48,10 +50,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
         let allowed = format!("less than {delay} ({ms}), or the last backup's objects may be deleted before the next");
         return Err(settings.reject(node::BACKUP_INTERVAL_MS, allowed));
     }
-    let invalid = |error: InvalidBucket| ConfigError::Contradiction(error.to_string());
-    let bucket = BucketConfig::read(&|name| settings.as_written(name).map(str::to_owned), None).map_err(invalid)?;
-    let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok()).map_err(invalid)?;
-    let bucket = bucket.with_state_file(config.log_dirs[0].join("raftsman-bucket-folder"));
+    let bucket = open_bucket(config).map_err(|error| ConfigError::Contradiction(error.to_string()))?;
     let memory = budgets(settings, memory_limit())?;
     Ok(Some(RemoteConfig {
         task_interval: millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,
@@ -62,9 +61,18 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
         lookup_timeout: millis(node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS)?,
         copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
         fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
-        bucket: Arc::new(bucket),
+        bucket,
         writer_id: random(),
     }))
+}
+
+fn open_bucket(config: &ServerConfig) -> Result<Arc<dyn Bucket>, InvalidBucket> {
+    if let Some(simulated) = substitute::<Arc<dyn Bucket>>() {
+        return Ok(simulated);
+    }
+    let bucket = BucketConfig::read(&|name| config.settings.as_written(name).map(str::to_owned), None)?;
+    let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok())?;
+    Ok(Arc::new(bucket.with_state_file(config.log_dirs[0].join("raftsman-bucket-folder"))))
 }
 
 /// The static settings for the node's controller, which allows tiered topics only if the node's own broker could

@@ -9,6 +9,7 @@ use raftsman_controller::{Controller, ControllerHandle};
 use raftsman_env::random::random;
 use raftsman_env::thread::JoinHandle;
 use raftsman_http::Status;
+use raftsman_metadata::MetadataImage;
 use raftsman_net::OptionalCalls;
 use tokio::sync::{oneshot, watch};
 
@@ -32,6 +33,7 @@ pub struct Server;
 pub struct ServerHandle {
     addresses: Vec<(String, SocketAddr)>,
     status: watch::Receiver<Status>,
+    metadata: Option<watch::Receiver<Arc<MetadataImage>>>,
     stop: Option<oneshot::Sender<bool>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -101,6 +103,7 @@ impl Server {
         }
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
+        let metadata = broker.as_ref().map(|broker| broker.state().metadata.subscribe());
         let supervisor = Supervisor {
             controller,
             broker,
@@ -114,7 +117,7 @@ impl Server {
             last_backup_ms: Arc::default(),
         };
         let thread = supervisor.start(stopped)?;
-        Ok(ServerHandle { addresses, status, stop: Some(stop), thread: Some(thread) })
+        Ok(ServerHandle { addresses, status, metadata, stop: Some(stop), thread: Some(thread) })
     }
 }
 
@@ -238,6 +241,11 @@ impl ServerHandle {
     /// The address that the listener of this name is bound to.
     pub fn client_address(&self, listener: &str) -> Option<SocketAddr> {
         self.addresses.iter().find(|(name, _)| name == listener).map(|(_, address)| *address)
+    }
+
+    /// The broker's copy of the cluster metadata. `None` if the node has no broker.
+    pub fn watch_metadata(&self) -> Option<watch::Receiver<Arc<MetadataImage>>> {
+        self.metadata.clone()
     }
 
     pub fn watch_status(&self) -> watch::Receiver<Status> {

@@ -2,6 +2,8 @@
 
 mod disk;
 mod node;
+pub mod object_store;
+pub mod replicas;
 mod storage;
 
 use std::collections::BTreeMap;

@@ -1,20 +1,29 @@
 //! A machine, and the process of the node that runs on it.
 
+use std::cell::RefCell;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::rc::Rc;
+use std::sync::Arc;
 
 use raftsman_env::process::BootId;
 use raftsman_env::random::{random, random_range};
 use raftsman_env::runtime;
+use raftsman_metadata::MetadataImage;
 use raftsman_server::{Server, ServerConfig};
 use raftsman_sim_env::{Process, choose};
+use raftsman_tiering::Bucket;
 use tokio::sync::{oneshot, watch};
 
 use super::disk::Disk;
+use super::object_store::ObjectStore;
 
 pub const BROKER_PORT: u16 = 9092;
 pub const CONTROLLER_PORT: u16 = 9093;
 
 pub type NodeId = i32;
+
+/// The metadata of the broker that was last started on a machine.
+type BrokerMetadata = Rc<RefCell<Option<watch::Receiver<Arc<MetadataImage>>>>>;
 
 pub fn host_of(id: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, id as u8)
@@ -38,6 +47,7 @@ pub struct Node {
     /// The `server.properties` of the next start. Later entries override earlier ones.
     pub settings: Vec<(String, String)>,
     pub disk: Disk,
+    pub metadata: BrokerMetadata,
     boot_id: u64,
     running: Option<Running>,
 }
@@ -50,7 +60,8 @@ struct Running {
 
 impl Node {
     pub fn new(id: NodeId, is_broker: bool, is_controller: bool, settings: Vec<(String, String)>) -> Node {
-        Node { id, is_broker, is_controller, settings, disk: Disk::empty(), boot_id: random(), running: None }
+        let disk = Disk::empty();
+        Node { id, is_broker, is_controller, settings, disk, metadata: Rc::default(), boot_id: random(), running: None }
     }
 
     pub fn host(&self) -> Ipv4Addr {
@@ -72,16 +83,17 @@ impl Node {
             return;
         }
         tracing::info!("starting node {}", self.id);
-        self.disk.files.kill();
         let process = Process::on_machine(self.host(), choose(&[1, 2, 8]), random_range(0.999..1.001));
         process.set_wall_clock_offset(random_range(-50..50));
         process.substitute(self.disk.file_system());
         process.substitute(self.disk.store.clone());
+        process.substitute::<Arc<dyn Bucket>>(ObjectStore::shared());
         process.substitute(BootId(self.boot_id.to_string()));
         let metadata = ("metadata.log.dir".to_owned(), self.disk.metadata_directory.display().to_string());
         let settings = Vec::from_iter(self.is_controller.then_some(metadata).into_iter().chain(self.settings.clone()));
         let ((terminate, terminated), (set_phase, phase)) = (oneshot::channel(), watch::channel(Phase::Starting));
-        process.spawn_thread(move || run(&settings, terminated, &set_phase));
+        let images = self.metadata.clone();
+        process.spawn_thread(move || run(&settings, terminated, &set_phase, &images));
         self.running = Some(Running { process, phase, terminate: Some(terminate) });
     }
 
@@ -113,9 +125,15 @@ impl Node {
 }
 
 /// The main thread of `raftsman server`.
-fn run(settings: &[(String, String)], terminated: oneshot::Receiver<()>, phase: &watch::Sender<Phase>) {
+fn run(
+    settings: &[(String, String)],
+    terminated: oneshot::Receiver<()>,
+    phase: &watch::Sender<Phase>,
+    metadata: &BrokerMetadata,
+) {
     let (config, _warnings) = ServerConfig::load(None, settings, std::iter::empty()).unwrap();
     let server = Server::start(config, None).unwrap_or_else(|error| panic!("the node does not start: {error}"));
+    metadata.replace(server.watch_metadata());
     let failed = async {
         if server.wait_ready().await.is_ok() {
             phase.send_replace(Phase::Ready);

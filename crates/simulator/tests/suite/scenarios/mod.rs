@@ -1,5 +1,6 @@
 //! The tests. Each runs one scenario with a few seeds.
 
+mod cleanup;
 mod coordinators;
 mod disks;
 mod first_start;
@@ -9,3 +10,4 @@ mod old_data;
 mod produce;
 mod records;
 mod steering;
+mod tiering;
