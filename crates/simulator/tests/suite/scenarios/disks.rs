@@ -102,8 +102,8 @@ fn a_replica_moves_back_before_a_slow_disk_has_completed_its_move() {
         let first = cluster.node(BROKER).disk.files.clone();
         let mut writer = Writer::new(&cluster, "orders", &[BROKER], Acks::Leader, WRITTEN).await;
         move_replica(&cluster, &mut writer, &first, Path::new(LOG_DIRECTORY)).await;
-        move_replica(&cluster, &mut writer, &second.files, &second.path).await;
         second.speed.set_sync_time(Duration::from_millis(150)..Duration::from_millis(200));
+        move_replica(&cluster, &mut writer, &second.files, &second.path).await;
         // An append waits until the copy has replaced the log. The old log is deleted after one more sync.
         writer.write(1).await;
         request_moves(&cluster, BROKER, &[(writer.at.clone(), LOG_DIRECTORY.to_owned())]).await.unwrap();

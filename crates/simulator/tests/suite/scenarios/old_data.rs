@@ -31,6 +31,8 @@ impl Outage {
         let replicas = choose(&[[FIRST, SECOND], [SECOND, FIRST]]);
         let mut writer = Writer::new(&cluster, "orders", &replicas, Acks::All, &[("min.insync.replicas", "2")]).await;
         writer.write(random_range(10..50)).await;
+        // The checkpoint of the new replica advances the generation of its directory.
+        sleep(Duration::from_millis(500)).await;
         Outage { cluster, writer }
     }
 
@@ -38,23 +40,23 @@ impl Outage {
         self.cluster.node(FIRST)
     }
 
-    /// Kills what still runs, and starts the first broker.
-    async fn start_first(&mut self) {
+    /// Kills what still runs, and starts one broker.
+    async fn start_only(&mut self, id: NodeId) {
         self.first().kill();
         self.cluster.node(SECOND).kill();
         sleep(millis(0..1500)).await;
-        self.first().start();
+        self.cluster.node(id).start();
     }
 
-    async fn expect_no_loss(mut self, second_returns_after: Duration) {
-        self.start_first().await;
-        sleep(second_returns_after).await;
+    async fn expect_no_loss(mut self) {
+        self.start_only(FIRST).await;
+        sleep(LONGER_THAN_AN_ELECTION).await;
         self.cluster.expect_recovery().await;
         self.writer.finish().await;
     }
 
     async fn expect_first_to_lead_alone(mut self) {
-        self.start_first().await;
+        self.start_only(FIRST).await;
         sleep(Duration::from_secs(2)).await;
         self.writer.expect_state(LONGER_THAN_AN_ELECTION, |state| state.leader == Some(FIRST)).await;
         self.cluster.expect_recovery().await;
@@ -71,7 +73,7 @@ fn a_written_replica_does_not_lead_after_a_power_cut() {
         outage.writer.write(10).await;
         outage.first().lose_page_cache();
         outage.first().disk.heal();
-        outage.expect_no_loss(LONGER_THAN_AN_ELECTION).await;
+        outage.expect_no_loss().await;
     });
 }
 
@@ -99,7 +101,7 @@ fn an_empty_disk_does_not_lead() {
         let mut outage = Outage::prepare(&[]).await;
         outage.first().kill();
         outage.first().disk.files = MemoryFs::new();
-        outage.expect_no_loss(LONGER_THAN_AN_ELECTION).await;
+        outage.expect_no_loss().await;
     });
 }
 
@@ -112,7 +114,7 @@ fn a_directory_that_is_restored_after_a_shutdown_does_not_lead() {
         outage.writer.write(10).await;
         outage.first().stop().await;
         outage.first().disk.files = copy;
-        outage.expect_no_loss(LONGER_THAN_AN_ELECTION).await;
+        outage.expect_no_loss().await;
     });
 }
 
@@ -122,11 +124,16 @@ fn a_directory_that_is_restored_after_a_shutdown_does_not_lead() {
 fn a_directory_that_is_restored_after_a_kill_loses_the_election() {
     for_each_seed(0..2, || async {
         let mut outage = Outage::prepare(&[]).await;
-        let copy = outage.first().copy_files();
-        outage.writer.write(10).await;
-        outage.first().kill();
-        outage.first().disk.files = copy;
-        outage.expect_no_loss(millis(300..1000)).await;
+        for earlier in [SECOND, FIRST] {
+            let copy = outage.first().copy_files();
+            outage.writer.write(10).await;
+            outage.first().kill();
+            outage.first().disk.files = copy;
+            outage.start_only(earlier).await;
+            sleep(millis(300..1000)).await;
+            outage.cluster.expect_recovery().await;
+        }
+        outage.writer.finish().await;
     });
 }
 
@@ -140,7 +147,7 @@ fn a_log_that_has_lost_its_tail_does_not_lead() {
         let segment = outage.first().disk.files.open(&path, OpenMode::ReadWrite).unwrap();
         segment.set_length(random_range(..segment.length().unwrap())).unwrap();
         segment.sync_data().unwrap();
-        outage.expect_no_loss(LONGER_THAN_AN_ELECTION).await;
+        outage.expect_no_loss().await;
     });
 }
 

@@ -124,17 +124,17 @@ fn pipelined_requests_take_effect_and_get_responses_in_order() {
     for_each_seed(0..2, || async {
         let (cluster, connection) = start().await;
         let mut sent = 0;
-        for _ in 0..10 {
+        for acks in [[Acks::Leader, Acks::All], [Acks::All; 2]].repeat(5) {
             let numbers = sent..sent + random_range(2..25);
             sent = numbers.end;
-            let requests = Vec::from_iter(numbers.map(|number| produce(number, choose(&[Acks::Leader, Acks::All]))));
+            let requests = Vec::from_iter(numbers.map(|number| produce(number, choose(&acks))));
             let responses = join_all(requests.iter().map(|request| connection.request(request, PRODUCE_VERSION)));
             let (responses, end) = join(responses, latest_offset(&connection)).await;
             // The client checks the correlation IDs.
             responses.into_iter().for_each(|response| drop(response.unwrap()));
             assert_eq!(end, sent as i64, "ListOffsets has overtaken Produce");
         }
-        // More requests than the broker runs at a time arrive together with the end of the connection.
+        // Requests without a response arrive together with the end of the connection.
         network::stall(millis(100..200), |_, peer| peer == broker_address(LEADER));
         for number in sent..sent + 100 {
             connection.send_without_response(&produce(number, Acks::None), PRODUCE_VERSION).await.unwrap();
