@@ -7,7 +7,7 @@ use raftsman_client::{Client, ClientOptions, NewTopic};
 use raftsman_log::fs::FileSystem;
 use raftsman_sim_env::{choose, for_each_seed, millis, network, one_in};
 
-use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, NodeId, RECOVERY_LIMIT, broker_address, host_of};
+use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, NodeId, broker_address, host_of};
 use crate::faults::Fault;
 use crate::workloads::{EmulatedClient, Library, Progress, Records, Role};
 
@@ -15,6 +15,8 @@ const DEDICATED: Layout = Layout::Dedicated { brokers: 3 };
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest stall when a fault begins.
 const FIRST_LIMIT: Duration = Duration::from_secs(5);
+/// A client waits 2.5 s for a fetch from a silent host, and may then wait 3 s for a connection to it for the metadata.
+const FIRST_LIMIT_IF_SILENT: Duration = Duration::from_millis(6500);
 const LATER_LIMIT: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,7 +85,8 @@ async fn one_fault(lasting: Lasting, layout: Layout, target: Target) {
     progress.expect_for(millis(1500..2000), LATER_LIMIT).await;
 
     lasting.inject(&mut cluster, victim);
-    let first = progress.expect_for(FIRST_LIMIT + LATER_LIMIT, FIRST_LIMIT).await;
+    let limit = if lasting.is_silent() { FIRST_LIMIT_IF_SILENT } else { FIRST_LIMIT };
+    let first = progress.expect_for(limit + LATER_LIMIT, limit).await;
     let epoch = change_metadata(&cluster, "early").await;
     let may_elect = victim == before.leader_id || lasting == Lasting::Common(Fault::CutLink);
     assert!(may_elect || epoch == before.leader_epoch, "the fault has caused a controller election");
@@ -92,7 +95,7 @@ async fn one_fault(lasting: Lasting, layout: Layout, target: Target) {
     tracing::info!("{lasting:?} at {target:?} of {layout:?} has caused stalls of {first:.1?} and {later:.1?}");
 
     cluster.repair().await;
-    progress.expect_within(if lasting.is_silent() { RECOVERY_LIMIT } else { FIRST_LIMIT }).await;
+    progress.expect_within(limit).await;
     records.finish(&cluster).await;
 }
 

@@ -87,8 +87,8 @@ impl EmulatedClient {
         client
     }
 
-    /// Checks that the client has never found all brokers down, and that brokers other than the `failed` ones have closed
-    /// at most `limit` of its connections.
+    /// Checks that the client has never found all brokers down, and that brokers other than the `failed` ones have
+    /// closed at most `limit` of its connections.
     pub fn expect_disconnects(&self, limit: usize, failed: &[NodeId]) {
         assert_eq!(self.outages.get(), 0, "{} has found all brokers down", self.name);
         let closers = Vec::from_iter(self.disconnects.take().into_iter().filter(|id| !failed.contains(id)));
