@@ -24,6 +24,7 @@ mod retry_log;
 pub mod schemas;
 pub mod share;
 pub mod sim;
+pub mod steering;
 pub mod telemetry;
 
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};

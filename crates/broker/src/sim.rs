@@ -1,6 +1,5 @@
-//! Exposes the broker's coordinators, share sessions and redirect rule to the simulator, without tasks or clocks.
+//! Exposes the broker's coordinators and share sessions to the simulator, without tasks or clocks.
 
-pub use crate::api::redirect::{GRACE, Leadership, must_redirect};
 pub use crate::coordinator::stepped::*;
 pub use crate::share::decoding::{inspect, only_acquired};
 pub use crate::share::reading::{batches, found, with_any};

@@ -6,7 +6,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 
 use crate::api::Context;
 use crate::api::advertised_hosts::AdvertisedHosts;
-use crate::api::redirect::Leadership;
+use crate::steering::Leadership;
 use raftsman_replica::ReplicaManager;
 
 /// The cluster as shown to a client, with the broker addresses of the client's listener. If this broker may have lost a

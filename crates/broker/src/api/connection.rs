@@ -8,19 +8,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::task::AtomicWaker;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, ResponseBudget};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
-use super::failover_close::CloseSubscription;
 use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
 use super::registry::{APIS, Api, Call, reject_version};
+use super::steering::{Disconnect, FailureWatch};
 use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
 use crate::coordinator::CommitOrder;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::share::ShareConnection;
+use crate::steering::Software;
+use crate::steering::rules::Client;
 
 /// Serves the APIs on every connection of a broker.
 pub struct Registry {
@@ -33,7 +34,7 @@ struct ClientConnection {
     state: Arc<BrokerState>,
     by_key: Arc<[Option<&'static Api>]>,
     peer: Arc<Peer>,
-    software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
+    software: Arc<OnceLock<Software>>,
     produced: Arc<ProduceHistory>,
     commit_order: Arc<CommitOrder>,
     last_fetch: Arc<LastFetch>,
@@ -44,27 +45,8 @@ struct ClientConnection {
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
     is_near_quota: bool,
-    close: CloseSubscription,
+    failures: FailureWatch,
     previous_api: Option<&'static Api>,
-}
-
-/// Closes a connection after its running requests, so that the client looks its brokers up again.
-#[derive(Default)]
-pub struct Disconnect {
-    is_requested: AtomicBool,
-    connection: AtomicWaker,
-}
-
-impl Disconnect {
-    pub(super) fn request(&self) {
-        self.is_requested.store(true, Ordering::Relaxed);
-        self.connection.wake();
-    }
-
-    fn poll(&self, cx: &task::Context<'_>) -> Poll<()> {
-        self.connection.register(cx.waker());
-        if self.is_requested.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending }
-    }
 }
 
 impl Registry {
@@ -103,7 +85,7 @@ impl Dispatcher for Registry {
                 peer.listener == self.state.config.inter_broker_listener,
             ),
             is_near_quota: false,
-            close: CloseSubscription::default(),
+            failures: FailureWatch::default(),
             previous_api: None,
         })
     }
@@ -151,10 +133,11 @@ impl ClientConnection {
         if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
             return startup_gate::reject(&context, api.key, &mut call);
         }
-        self.close.on_request(api.key);
+        let kind = context.client_kind();
+        self.failures.on_request(kind, api.key);
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
-        let response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && context.may_be_redirected() {
-            true => self.state.redirect.unless_abandoned((api.begin)(context, call)),
+        let response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && kind.may_be_redirected() {
+            true => context.clone().unless_abandoned((api.begin)(context, call)),
             false => (api.begin)(context, call),
         };
         let overlaps = may_overlap(self.previous_api.replace(api), api);
@@ -178,7 +161,9 @@ impl ConnectionDispatcher for ClientConnection {
         if self.disconnect.poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        self.close.poll(cx, &self.state.failover_close, &self.produced, self.software.get())
+        let Some(software) = self.software.get() else { return Poll::Pending };
+        let client = Client { kind: software.kind, connected_at: self.peer.connected_at };
+        self.failures.poll(cx, &self.state, client, &self.produced)
     }
 
     fn on_client_closed(&mut self) {

@@ -9,11 +9,9 @@ use raftsman_types::{Caller, Principal};
 
 use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
-use super::connection::Disconnect;
-use super::failover_close::FailoverClose;
 use super::fetch_sessions::{FetchSessions, LastFetch};
 use super::produce_queue::ProduceHistory;
-use super::redirect::Redirect;
+use super::steering::Disconnect;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{
@@ -24,7 +22,8 @@ use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
 use crate::share::{ShareConnection, ShareService};
-use crate::telemetry::{ClientMetrics, is_librdkafka};
+use crate::steering::{ClientKind, Prompts, Software};
+use crate::telemetry::ClientMetrics;
 use raftsman_replica::ReplicaManager;
 
 /// The context passed to every request handler. `S` is the state of the broker or controller that serves the request.
@@ -34,8 +33,8 @@ pub struct Context<S = BrokerState> {
     /// check.
     pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
-    /// The name and version of the client's software, if the client sent them in ApiVersions.
-    pub software: Arc<OnceLock<(Arc<str>, Arc<str>)>>,
+    /// The client's software, if the client has named it in ApiVersions.
+    pub software: Arc<OnceLock<Software>>,
     /// The state shared by the connection's produce requests.
     pub produced: Arc<ProduceHistory>,
     pub commit_order: Arc<CommitOrder>,
@@ -54,8 +53,9 @@ impl Context {
         AdvertisedHosts::new(&self.state.config, &self.peer, image)
     }
 
-    pub(super) fn is_librdkafka(&self) -> bool {
-        self.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
+    pub(super) fn client_kind(&self) -> ClientKind {
+        let unnamed = || ClientKind::of_client_id(self.caller.client_id.as_deref().unwrap_or_default());
+        self.software.get().map_or_else(unnamed, |software| software.kind)
     }
 
     /// Records a completed change in the audit log. `change` returns the description of the change.
@@ -95,8 +95,7 @@ pub struct BrokerState {
     pub deletion: Deletion,
     pub peers: crate::peers::Peers,
     pub consoles: crate::peers::Consoles,
-    pub failover_close: Arc<FailoverClose>,
-    pub redirect: Redirect,
+    pub prompts: Prompts,
     pub fetch_sessions: FetchSessions,
     pub blocked_offsets: BlockedOffsets,
     /// The memory budget that limits the total size of the responses that clients have not read yet.

@@ -9,15 +9,16 @@ use raftsman_types::ErrorCode;
 
 use super::registry::Call;
 use super::{CloseReason, Context};
+use crate::steering::rules::{Occasion, Steering};
 
 /// Rejects a request that arrives before this broker has the cluster's metadata.
 ///
 /// # Errors
-/// The connection is closed, unless the request is a Metadata request for named topics. It is always closed for
-/// librdkafka, which would discard all its brokers after a response that lists none.
+/// The connection is closed, unless the request is a Metadata request for named topics. The response to that
+/// lists no broker, which not every client may see.
 pub(super) fn reject(ctx: &Context, key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
     let not_yet = || CloseReason::already_logged("this broker has not joined its cluster yet");
-    if key != ApiKey::Metadata || ctx.is_librdkafka() {
+    if key != ApiKey::Metadata || ctx.steer(Occasion::NoBrokers) == Steering::Close {
         return Err(not_yet());
     }
     let request: MetadataRequest = super::registry::decode(call.take_body(), call.version)?;

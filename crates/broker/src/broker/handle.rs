@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use super::parts::Parts;
 use crate::api::BrokerState;
 use crate::config::NetworkConfig;
+use crate::steering::PeerTable;
 
 /// The longest time that a controlled shutdown waits for leaderships to move to other brokers, as in Kafka.
 const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
@@ -155,8 +156,8 @@ impl BrokerHandle {
         self.state.broker_status.set_stopping();
         if controlled && self.state.config.controlled_shutdown {
             self.run_controlled_shutdown().await;
-            if let Some(elapsed) = self.state.metadata.since_last_return() {
-                sleep(RECONNECT_TIME.saturating_sub(elapsed)).await;
+            if let Some(returned_at) = self.state.metadata.peers().read(PeerTable::last_return) {
+                sleep(RECONNECT_TIME.saturating_sub(returned_at.elapsed())).await;
             }
         }
         let Some(parts) = self.parts.take() else { return false };

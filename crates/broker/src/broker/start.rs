@@ -22,7 +22,7 @@ use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
 use crate::api::Registry;
-use crate::api::{BrokerState, FetchSessions, Redirect, link_service, own_topic_creator, topic_creator};
+use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
     Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
@@ -35,6 +35,7 @@ use crate::peers::Peers;
 use crate::quotas::ClientQuotas;
 use crate::schemas::SchemaService;
 use crate::share::{DeadLetterTopics, ShareService};
+use crate::steering::probes;
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager, StreamTimeouts};
 
@@ -68,11 +69,14 @@ pub(super) fn start(
     let deletion = Deletion::open(&mut config, &broker_status, &metadata);
     let config = Arc::new(config);
     config.budgets.configure(&config, &metadata.load());
-    let endpoints = config.controller_endpoints.clone();
-    let security = config.controller_security.clone();
-    let session_timeout = Duration::from_millis(config.session_timeout_ms);
-    let controller =
-        ControllerClient::new(lifecycle.handle().clone(), broker_status.clone(), endpoints, security, session_timeout);
+    let controller = ControllerClient::new(
+        lifecycle.handle().clone(),
+        broker_status.clone(),
+        metadata.peers().clone(),
+        config.controller_endpoints.clone(),
+        config.controller_security.clone(),
+        Duration::from_millis(config.session_timeout_ms),
+    );
     let replicas = open_replicas(&config, directories, &controller, &deletion, background.handle())?;
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
     let peers = Peers::new(config.node_id, config.inter_broker_security.clone());
@@ -98,8 +102,7 @@ pub(super) fn start(
         peers: peers.clone(),
         consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
         client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
-        failover_close: Arc::default(),
-        redirect: Default::default(),
+        prompts: Default::default(),
         fetch_sessions: FetchSessions::new(config.max_fetch_sessions, config.memory.client_state()),
         blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
@@ -256,11 +259,11 @@ async fn guide_clients(state: Arc<BrokerState>, peers: Peers) {
     let after_silent_failures = async {
         if state.config.failover_close {
             let is_silent = |broker, timeout| peers.is_silent(broker, timeout);
-            state.failover_close.clone().run(state.config.node_id, state.metadata.clone(), is_silent).await;
+            probes::watch_failures(state.config.node_id, &state.metadata, &state.prompts, is_silent).await;
         }
     };
     let may_have_controller = |broker, timeout| peers.may_have_controller(broker, timeout);
-    tokio::join!(after_silent_failures, Redirect::run(state.clone(), may_have_controller));
+    tokio::join!(after_silent_failures, probes::watch_isolation(&state, may_have_controller));
 }
 
 /// Starts accepting connections once this broker is unfenced, or after `CLIENTS_WAIT`. `api::startup_gate` rejects

@@ -1,13 +1,13 @@
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
-use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_types::BrokerId;
+use raftsman_metadata::MetadataImage;
 use tokio::sync::watch;
+
+use crate::steering::SharedPeerTable;
 
 /// A shared handle to the current metadata image, which request handlers read. Cheap to clone and to load.
 #[derive(Clone)]
@@ -16,10 +16,8 @@ pub struct MetadataCache {
     /// The value that [`MetadataCache::quota_generation`] returns, with `None` stored as 0.
     quota_generation: Arc<AtomicU64>,
     publishing: Arc<Mutex<()>>,
-    /// When each currently fenced broker was fenced, and the state that it had before.
-    fencings: Arc<Mutex<HashMap<BrokerId, (Instant, BrokerState)>>>,
-    /// When a broker that this broker had seen being fenced was last unfenced.
-    last_return: Arc<Mutex<Option<Instant>>>,
+    /// Updated before an image is published, so that no request sees a fencing that the table lacks.
+    peers: SharedPeerTable,
     /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
 }
@@ -37,8 +35,7 @@ impl MetadataCache {
             image: Arc::new(watch::Sender::new(image)),
             quota_generation,
             publishing: Arc::default(),
-            fencings: Arc::default(),
-            last_return: Arc::default(),
+            peers: SharedPeerTable::default(),
             received: Arc::default(),
         }
     }
@@ -82,7 +79,8 @@ impl MetadataCache {
 
     /// Makes `image` the image that request handlers see.
     pub fn publish(&self, image: Arc<MetadataImage>) {
-        self.note_fencings(&image);
+        let before = self.load();
+        self.peers.update(|peers| peers.on_metadata(&before, &image, Instant::now()));
         let mut other = image;
         // `quota_generation` tells readers that their cached quotas may be stale. Update it under the image's lock, so
         // that a reader that sees the new value also loads the new image. The old image is dropped after the lock is
@@ -93,35 +91,8 @@ impl MetadataCache {
         });
     }
 
-    /// Whether the broker was fenced less than `lately` ago, other than by a controlled shutdown.
-    pub fn was_lost_within(&self, id: BrokerId, lately: Duration) -> bool {
-        self.fencings
-            .lock()
-            .get(&id)
-            .is_some_and(|(at, before)| *before == BrokerState::Unfenced && at.elapsed() < lately)
-    }
-
-    /// Whether the broker was fenced less than `lately` ago, for any reason.
-    pub fn was_fenced_within(&self, id: BrokerId, lately: Duration) -> bool {
-        self.fencings.lock().get(&id).is_some_and(|(at, _)| at.elapsed() < lately)
-    }
-
-    /// The time since a broker last returned, such as after a restart.
-    pub(crate) fn since_last_return(&self) -> Option<Duration> {
-        self.last_return.lock().map(|at| at.elapsed())
-    }
-
-    fn note_fencings(&self, image: &MetadataImage) {
-        let before = self.load();
-        let is_fenced = |id: &BrokerId| image.broker(*id).is_some_and(|b| b.state == BrokerState::Fenced);
-        let mut fencings = self.fencings.lock();
-        if fencings.keys().any(|id| image.is_active(*id)) {
-            *self.last_return.lock() = Some(Instant::now());
-        }
-        fencings.retain(|id, _| is_fenced(id));
-        for broker in before.brokers.values().filter(|b| b.state != BrokerState::Fenced && is_fenced(&b.id)) {
-            fencings.insert(broker.id, (Instant::now(), broker.state));
-        }
+    pub fn peers(&self) -> &SharedPeerTable {
+        &self.peers
     }
 
     /// Waits until the image has at least this version. Returns false after `timeout`.

@@ -13,6 +13,7 @@ use raftsman_settings::{ClientTrait, MetricsSubscription};
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::otlp::{Point, decode};
+use crate::steering::{ClientKind, Software};
 
 /// Kafka's `telemetry.max.bytes`.
 pub const MAX_REPORT_BYTES: usize = 1 << 20;
@@ -30,8 +31,7 @@ const MAX_MISSED: u32 = 3;
 pub struct ReportingClient {
     pub instance_id: Uuid,
     pub client_id: Arc<str>,
-    pub software_name: Arc<str>,
-    pub software_version: Arc<str>,
+    pub software: Software,
     pub source_address: Arc<str>,
     pub source_port: Arc<str>,
 }
@@ -41,14 +41,9 @@ impl ReportingClient {
     /// because librdkafka prints a line to standard error when it gets a nonzero ID. All other clients get a nonzero
     /// ID, which the Java client requires.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
-        let is_librdkafka = is_librdkafka(&self.software_name, &self.software_version);
+        let is_librdkafka = self.software.kind == ClientKind::Librdkafka;
         if is_librdkafka && wanted.metrics.is_empty() { Uuid::ZERO } else { self.instance_id }
     }
-}
-
-/// Whether the software name and version from ApiVersions are those of librdkafka or one of its bindings.
-pub(crate) fn is_librdkafka(name: &str, version: &str) -> bool {
-    name.starts_with("confluent-kafka-") || name.contains("rdkafka") || version.contains("rdkafka")
 }
 
 /// The metrics that a client should push, and the push interval.
@@ -69,8 +64,8 @@ impl Subscription {
         let about = |wanted| match wanted {
             ClientTrait::InstanceId => instance_id.as_str(),
             ClientTrait::ClientId => &client.client_id,
-            ClientTrait::SoftwareName => &client.software_name,
-            ClientTrait::SoftwareVersion => &client.software_version,
+            ClientTrait::SoftwareName => &client.software.name,
+            ClientTrait::SoftwareVersion => &client.software.version,
             ClientTrait::SourceAddress => &client.source_address,
             ClientTrait::SourcePort => &client.source_port,
         };
@@ -195,8 +190,7 @@ mod tests {
         ReportingClient {
             instance_id: Uuid([3; 16]),
             client_id: text(id),
-            software_name: text("librdkafka"),
-            software_version: text("2.11"),
+            software: Software::new("librdkafka", "2.11"),
             source_address: text("127.0.0.1"),
             source_port: text("4711"),
         }
@@ -216,8 +210,7 @@ mod tests {
     #[test]
     fn librdkafka_gets_an_id_only_when_metrics_are_wanted_of_it() {
         let gets_id = |name: &str, version: &str, image: &MetadataImage| {
-            let client =
-                ReportingClient { software_name: name.into(), software_version: version.into(), ..client("app") };
+            let client = ReportingClient { software: Software::new(name, version), ..client("app") };
             !client.first_id(&Subscription::of(image, &client)).is_zero()
         };
         let (nothing, all) = (wanting(&[]), wanting(&[&[("metrics", "*")]]));

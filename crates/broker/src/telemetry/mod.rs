@@ -5,6 +5,5 @@
 mod clients;
 mod otlp;
 
-pub(crate) use clients::is_librdkafka;
 pub use clients::{ClientMetrics, MAX_REPORT_BYTES, ReportingClient, Reports, Subscription};
 pub use otlp::Point;

@@ -1,8 +1,6 @@
 //! ApiVersions (key 18): the APIs, versions and features that this node supports. The list of APIs comes from the
 //! node's API table.
 
-use std::sync::Arc;
-
 use raftsman_metadata::features;
 use raftsman_protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
@@ -11,6 +9,7 @@ use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::ErrorCode;
 
 use crate::api::{CloseReason, Context, Node};
+use crate::steering::Software;
 
 /// The first ApiVersions version whose response may list features with a minimum level of 0 (KIP-584). Older clients
 /// reject a response that lists such a feature.
@@ -28,9 +27,8 @@ pub async fn handle(
         return Ok(rejection(ErrorCode::InvalidRequest));
     }
     if version >= 3 {
-        let software = [&request.client_software_name, &request.client_software_version].map(|text| Arc::from(&**text));
-        // Only the first ApiVersions request of a connection sets the software name and version.
-        let _ = ctx.software.set(software.into());
+        // Only the first ApiVersions request of a connection names the software.
+        ctx.software.get_or_init(|| Software::new(&request.client_software_name, &request.client_software_version));
     }
     let cluster_id = ctx.state.cluster_id();
     let other_cluster =

@@ -2,8 +2,8 @@
 //! asks for.
 
 use std::collections::HashSet;
-use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataImage, PartitionImage, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::metadata::{
@@ -14,10 +14,10 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, is_internal_topic, va
 
 use crate::api::admin::auto_topics;
 use crate::api::authorize::{Operation, Resource};
-use crate::api::cluster::fresh_leaders::await_fresh_leaders;
 use crate::api::cluster_view::{ClusterView, node_ids};
 use crate::api::metadata_lag::await_new_topics;
 use crate::api::{CloseReason, Context};
+use crate::steering::rules::{self, Occasion};
 
 /// From this version on clients know LISTENER_NOT_FOUND.
 const LISTENER_NOT_FOUND_FROM: i16 = 6;
@@ -48,13 +48,12 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
         named.retain(|(name, _)| {
             name.as_ref().is_none_or(|name| ctx.permits(Operation::Describe, Resource::Topic(name)))
         });
-        image = await_fresh_leaders(ctx, &named).await;
+        image = ctx.await_fresh_leaders(&named).await;
     }
     let view = ClusterView::new(ctx, &image);
     let brokers = brokers(ctx, &view, !named.is_empty());
-    if brokers.is_empty() && ctx.is_librdkafka() {
-        // It would discard all its brokers, including the bootstrap servers.
-        return Err(CloseReason::already_logged("all brokers are fenced"));
+    if brokers.is_empty() {
+        ctx.before_response(Occasion::NoBrokers, "all brokers are fenced")?;
     }
     let response =
         TopicDescriber { ctx, view: &view, version, creates, operations: request.include_topic_authorized_operations };
@@ -77,7 +76,7 @@ pub async fn handle(ctx: &Context, request: MetadataRequest, version: i16) -> Re
             once.map(|topic| response.describe_requested(&image, topic)).collect()
         }
     };
-    ctx.redirect_after_lookup(view.leadership.get());
+    ctx.before_response(Occasion::Metadata(view.leadership.get()), "this broker reaches no controller")?;
     let cluster_authorized_operations =
         if request.include_cluster_authorized_operations { ctx.cluster_operations() } else { i32::MIN };
     Ok(MetadataResponse {
@@ -105,18 +104,12 @@ fn may_create(ctx: &Context, name: &str) -> bool {
     ctx.is_authorized_by_either((Operation::Create, Resource::Cluster), (Operation::Create, Resource::Topic(name)))
 }
 
-/// Lists the live brokers. librdkafka also gets those that were fenced within `LISTED_AFTER_LOSS`.
-///
-/// librdkafka discards an omitted broker while its partitions and transactions still refer to it, which stalls them for
-/// about a second. Its admin client contacts every listed broker, so a stopped broker is listed only if the request
-/// names topics. Java's share consumer needs the opposite: it stays with a failed leader until that is omitted.
+/// Lists the live brokers, and for some clients those that have just been fenced.
 fn brokers(ctx: &Context, view: &ClusterView<'_>, names_topics: bool) -> Vec<MetadataResponseBroker> {
-    let is_recent = |id| match names_topics {
-        true => ctx.state.metadata.was_fenced_within(id, LISTED_AFTER_LOSS),
-        false => ctx.state.metadata.was_lost_within(id, LISTED_AFTER_LOSS),
-    };
+    let (kind, peers) = (ctx.client_kind(), ctx.state.metadata.peers());
+    let is_listed = |id| peers.read(|peers| rules::is_listed(kind, names_topics, id, peers, Instant::now()));
     view.brokers()
-        .chain(view.fenced_brokers().filter(|(broker, _)| ctx.is_librdkafka() && is_recent(broker.id)))
+        .chain(view.fenced_brokers().filter(|(broker, _)| is_listed(broker.id)))
         .map(|(broker, endpoint)| MetadataResponseBroker {
             node_id: broker.id.0,
             host: view.hosts.of(broker, endpoint),
@@ -125,10 +118,6 @@ fn brokers(ctx: &Context, view: &ClusterView<'_>, names_topics: bool) -> Vec<Met
         })
         .collect()
 }
-
-/// How long a broker stays in the broker list of Metadata responses after it was fenced (see `brokers` for the reason).
-/// During that time it is not reported as any partition's leader.
-pub(in crate::api) const LISTED_AFTER_LOSS: Duration = Duration::from_secs(5);
 
 /// Describes topics to one client.
 struct TopicDescriber<'a> {

@@ -5,7 +5,6 @@ pub(super) mod describe_integrity;
 pub(super) mod describe_quorum;
 pub(super) mod describe_topic_partitions;
 mod findings;
-pub(super) mod fresh_leaders;
 pub(super) mod leader_hints;
 pub(super) mod metadata;
 pub(super) mod quarantine;

@@ -56,12 +56,10 @@ pub async fn push(
 }
 
 fn client(ctx: &Context, instance_id: Uuid) -> ReportingClient {
-    let (software_name, software_version) = ctx.software.get().cloned().unwrap_or_default();
     ReportingClient {
         instance_id,
         client_id: Arc::from(ctx.caller.client_id.as_deref().unwrap_or_default()),
-        software_name,
-        software_version,
+        software: ctx.software.get().cloned().unwrap_or_default(),
         source_address: ctx.peer.address.ip().to_string().into(),
         source_port: ctx.peer.address.port().to_string().into(),
     }

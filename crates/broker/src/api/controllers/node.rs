@@ -54,7 +54,14 @@ impl Node for ControllerNode {
             let endpoints = self.config.controller_endpoints.clone();
             let security = self.config.controller_security.clone();
             let session_timeout = std::time::Duration::from_millis(self.config.session_timeout_ms);
-            ControllerClient::new(Handle::current(), Arc::new(broker_status), endpoints, security, session_timeout)
+            ControllerClient::new(
+                Handle::current(),
+                Arc::new(broker_status),
+                Default::default(),
+                endpoints,
+                security,
+                session_timeout,
+            )
         })
     }
 

@@ -119,7 +119,7 @@ impl Transactions {
         let outcomes = tokio::select! {
             biased;
             outcomes = ctx.state.transactions.join(question) => outcomes,
-            () = ctx.state.redirect.abandoned() => {
+            () = ctx.abandoned() => {
                 return self.by_partition.values_mut().for_each(|status| *status = Err(ErrorCode::NotLeaderOrFollower));
             }
         };

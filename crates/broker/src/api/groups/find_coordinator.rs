@@ -10,9 +10,9 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::cluster_view::ClusterView;
 use crate::api::internal_topics;
-use crate::api::redirect::Leadership;
 use crate::api::{CloseReason, Context};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::steering::rules::Occasion;
 
 /// From this version on a request has several keys (KIP-699).
 const SEVERAL_KEYS_FROM: i16 = 4;
@@ -86,12 +86,7 @@ fn find_all(
     let found =
         keys.iter().zip(checked).map(|(key, checked)| checked.and_then(|()| find(ctx, image, &view, key_type, key)));
     let found = found.collect();
-    let leadership = view.leadership.get();
-    // An error would make librdkafka forget the new coordinator that another broker has just named.
-    if leadership == Leadership::Lost && ctx.must_redirect(leadership) {
-        return Err(CloseReason::already_logged("this broker does not know the coordinator"));
-    }
-    ctx.redirect_after_lookup(leadership);
+    ctx.before_response(Occasion::Coordinator(view.leadership.get()), "this broker does not know the coordinator")?;
     Ok(found)
 }
 

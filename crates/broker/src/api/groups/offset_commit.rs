@@ -13,11 +13,10 @@ use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::group_handlers::close_reason;
 use crate::api::{CloseReason, Context, console_user};
 use crate::coordinator::CommitConnection;
+use crate::steering::ClientKind;
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
-/// The software names of Java, sarama and franz-go. See [`CommitConnection::is_retried`].
-const RETRYING_CLIENTS: [&str; 3] = ["apache-kafka-java", "sarama", "kgo"];
 
 rejectable!(OffsetCommitRequest, Group(group_id), |request, version, error| {
     response(Request::OffsetCommit(request).rejection(version, error))
@@ -30,8 +29,8 @@ pub async fn handle(
     version: i16,
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let names_ids = version >= TOPIC_IDS_FROM;
-    let software = ctx.software.get().map_or("", |(name, _)| &**name);
-    let is_retried = RETRYING_CLIENTS.contains(&software);
+    let software = ctx.software.get().map_or("", |software| &*software.name);
+    let is_retried = ctx.client_kind() == ClientKind::RetriesCommits;
     let connection = CommitConnection { order: &ctx.commit_order, is_closed: &ctx.is_closed, is_retried };
     let store = async |known| {
         let (context, request) = (ctx.request_context(version), Request::OffsetCommit(known));

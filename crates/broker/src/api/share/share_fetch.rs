@@ -25,7 +25,7 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context, HandlerResponse};
 use crate::share::{AcquiredBatches, FINAL, FIRST, PartitionFetch, SessionPartitions, ShareGroupSettings};
-use crate::telemetry::is_librdkafka;
+use crate::steering::ClientKind;
 
 /// The `share_acquire_mode` value that makes `max_records` a strict limit (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -245,7 +245,7 @@ impl Fetch<'_> {
     }
 
     fn is_from_librdkafka(&self) -> bool {
-        self.ctx.software.get().is_some_and(|(name, version)| is_librdkafka(name, version))
+        self.ctx.client_kind() == ClientKind::Librdkafka
     }
 
     /// At most this many brokers send a topic's jobs to a worker without `record_limit` at the same time.

@@ -16,8 +16,9 @@ use raftsman_types::{BrokerId, LeaderEpoch, ProducerEpoch, ProducerId};
 
 use super::broker;
 use super::sole::{SoleBroker, batch, now_ms};
-use crate::api::failover_close::{FailoverClose, Failure};
 use crate::cluster::MetadataCache;
+use crate::steering::rules::{LISTED_AFTER_FENCING, Prompt};
+use crate::steering::{Prompts, probes};
 
 async fn connect(software: &'static str) -> SoleBroker {
     let sole = SoleBroker::new(&[]);
@@ -30,15 +31,25 @@ async fn connect(software: &'static str) -> SoleBroker {
     sole
 }
 
+/// Whether the connection is closed after another broker has failed silently. Metadata has omitted that since `omitted`.
 async fn is_closed_by_failure(sole: &SoleBroker, omitted: Instant) -> bool {
-    is_closed_by(sole, Failure { omitted, spares_quiet: false }).await
-}
-
-async fn is_closed_by(sole: &SoleBroker, failure: Failure) -> bool {
     let is_closed = || sole.broker.client.lock().poll_close(&mut Context::from_waker(Waker::noop())).is_ready();
     assert!(!is_closed());
-    sole.broker.state.failover_close.notify(failure).await;
+    sole.broker.state.metadata.peers().update(|peers| {
+        peers.on_metadata(&image(3, Unfenced), &image(3, Fenced), omitted - LISTED_AFTER_FENCING);
+        peers.unprobed().into_iter().for_each(|(id, fencing)| peers.on_probe(id, fencing, true));
+    });
+    sole.broker.state.prompts.send(Prompt { broker: BrokerId(2), spares_quiet: false }).await;
     is_closed()
+}
+
+/// A cluster whose broker 2 has this state.
+fn image(brokers: i32, state: BrokerState) -> Arc<MetadataImage> {
+    let mut image = MetadataImage::default();
+    for id in 1..=brokers {
+        image.brokers.insert(BrokerId(id), broker(id, if id == 2 { state } else { Unfenced }, &[]));
+    }
+    Arc::new(image)
 }
 
 #[tokio::test]
@@ -63,33 +74,22 @@ async fn only_consumers_and_idempotent_producers_of_librdkafka_are_disconnected(
     }
 }
 
-#[tokio::test]
-async fn every_second_broker_closes_only_connections_that_are_in_use() {
-    let sole = connect("librdkafka").await;
-    sole.fetch(0, 1000, 12).await;
-    let failure = Failure { omitted: Instant::now(), spares_quiet: true };
-    assert!(!is_closed_by(&sole, failure).await);
-    sole.fetch(0, 1000, 12).await;
-    assert!(is_closed_by(&sole, failure).await);
-}
-
-/// Whether broker 1 notifies its connections after broker 2 has gone through `states`.
+/// Whether broker 1 prompts its connections after broker 2 has gone through `states`.
 async fn notifies(brokers: i32, states: &[BrokerState], is_silent: bool) -> bool {
-    let image = |state| {
-        let mut image = MetadataImage::default();
-        for id in 1..=brokers {
-            image.brokers.insert(BrokerId(id), broker(id, if id == 2 { state } else { Unfenced }, &[]));
+    let (prompts, metadata) = (Prompts::default(), MetadataCache::new(image(brokers, Unfenced)));
+    let notified = prompts.subscribe();
+    let change_states = async {
+        for state in states {
+            yield_now().await;
+            metadata.publish(image(brokers, *state));
         }
-        Arc::new(image)
+        timeout(Duration::from_secs(14), notified).await.is_ok()
     };
-    let (close, metadata) = (Arc::<FailoverClose>::default(), MetadataCache::new(image(Unfenced)));
-    let notified = close.subscribe();
-    raftsman_env::task::spawn(close.run(BrokerId(1), metadata.clone(), move |_, _| std::future::ready(is_silent)));
-    for state in states {
-        yield_now().await;
-        metadata.publish(image(*state));
+    tokio::select! {
+        biased;
+        () = probes::watch_failures(BrokerId(1), &metadata, &prompts, |_, _| std::future::ready(is_silent)) => panic!(),
+        is_notified = change_states => is_notified,
     }
-    timeout(Duration::from_secs(10), notified).await.is_ok()
 }
 
 #[tokio::test]
@@ -100,6 +100,7 @@ async fn only_a_lasting_silent_failure_closes_connections() {
         ("stopped process", 3, &[ControlledShutdown, Fenced], false, false),
         ("clean shutdown of the host", 3, &[ControlledShutdown, Fenced], true, false),
         ("short pause", 3, &[Fenced, Unfenced], true, false),
+        ("second failure after a short pause", 3, &[Fenced, Unfenced, Fenced], true, true),
         ("no other broker is left", 2, &[Fenced], true, false),
     ];
     let checks = cases.map(async |(case, brokers, states, is_silent, expected)| {

@@ -110,11 +110,13 @@ impl TestBroker {
         let session = std::time::Duration::from_millis(config.session_timeout_ms);
         let security = raftsman_net::Security::Plaintext;
         let peers = Peers::new(config.node_id, security.clone());
-        let controller = ControllerClient::new(Handle::current(), broker_status.clone(), Vec::new(), security, session);
+        let metadata = MetadataCache::new(Arc::new(image));
+        let table = metadata.peers().clone();
+        let controller =
+            ControllerClient::new(Handle::current(), broker_status.clone(), table, Vec::new(), security, session);
         let link = Arc::new(controller.clone());
         let tokio = Handle::current;
         let replicas = ReplicaManager::open(replicas, vec![directory], link, tokio()).unwrap();
-        let metadata = MetadataCache::new(Arc::new(image));
         let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
         let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
@@ -145,8 +147,7 @@ impl TestBroker {
             peers,
             consoles: crate::peers::Consoles::new(config.node_id, &config.inter_broker_security, &metadata),
             client_metrics: ClientMetrics::new(config.memory.client_state() / 2),
-            failover_close: Arc::default(),
-            redirect: Default::default(),
+            prompts: Default::default(),
             fetch_sessions: FetchSessions::new(config.max_fetch_sessions, config.memory.client_state()),
             blocked_offsets: Default::default(),
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),
@@ -241,7 +242,7 @@ pub(super) fn replica_config(node_id: BrokerId) -> ReplicaConfig {
     }
 }
 
-fn broker(id: i32, state: RegistrationState, listeners: &[&str]) -> Arc<BrokerRegistration> {
+pub(crate) fn broker(id: i32, state: RegistrationState, listeners: &[&str]) -> Arc<BrokerRegistration> {
     let listener = |name: &&str| Listener {
         name: (*name).into(),
         host: format!("host-{id}").into(),

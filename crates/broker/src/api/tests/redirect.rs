@@ -11,9 +11,13 @@ use raftsman_protocol::messages::metadata::MetadataRequest;
 use raftsman_types::{TopicId, Uuid};
 
 use super::sole::SoleBroker;
-use crate::api::redirect::{Leadership, Redirect};
+use crate::steering::{Leadership, probes};
 
 const OLD_CONNECTION: Duration = Duration::from_secs(5);
+
+fn isolate(sole: &SoleBroker) {
+    sole.broker.state.metadata.peers().update(|peers| peers.set_isolation(Some(Leadership::Lost), Instant::now()));
+}
 
 async fn is_closed_after_lookup(sole: &mut SoleBroker, software: &'static str, connected_at: Instant) -> bool {
     sole.broker.reconnect(connected_at);
@@ -33,11 +37,12 @@ async fn a_replaced_leader_responds_to_a_lookup_and_then_closes_the_connection()
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     let state = sole.broker.state.clone();
-    raftsman_env::task::spawn(Redirect::run(state.clone(), |_, _| std::future::ready(true)));
+    let mut isolation = state.metadata.peers().watch_isolation();
+    raftsman_env::task::spawn(async move { probes::watch_isolation(&state, |_, _| std::future::ready(true)).await });
     let old = Instant::now() - OLD_CONNECTION;
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", old).await);
-    state.replicas.on_deposed();
-    state.redirect.abandoned().await;
+    sole.broker.state.replicas.on_deposed();
+    isolation.changed().await.unwrap();
     assert!(is_closed_after_lookup(&mut sole, "librdkafka", old).await);
     assert!(!is_closed_after_lookup(&mut sole, "raftsman", old).await);
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() + OLD_CONNECTION).await);
@@ -48,11 +53,11 @@ async fn a_broker_keeps_its_clients_if_no_other_has_a_controller() {
     let mut sole = SoleBroker::new(&[]);
     sole.add_silent_follower();
     sole.broker.state.replicas.on_deposed();
-    let (sender, mut probes) = tokio::sync::mpsc::unbounded_channel();
-    raftsman_env::task::spawn(Redirect::run(sole.broker.state.clone(), move |id, _| {
-        std::future::ready(sender.send(id).is_err())
-    }));
-    probes.recv().await.unwrap();
+    let (state, (sender, mut probed)) = (sole.broker.state.clone(), tokio::sync::mpsc::unbounded_channel());
+    raftsman_env::task::spawn(async move {
+        probes::watch_isolation(&state, |id, _| std::future::ready(sender.send(id).is_err())).await;
+    });
+    probed.recv().await.unwrap();
     assert!(!is_closed_after_lookup(&mut sole, "librdkafka", Instant::now() - OLD_CONNECTION).await);
 }
 
@@ -62,8 +67,8 @@ async fn a_waiting_request_is_given_up() {
     sole.add_silent_follower();
     let topic = DeleteRecordsTopic { name: "orders".into(), partitions: vec![DeleteRecordsPartition::default()] };
     let request = DeleteRecordsRequest { topics: vec![topic], timeout_ms: 60_000 };
-    let isolate = async { sole.broker.state.redirect.set(Some(Leadership::Lost)) };
-    let (reply, ()) = tokio::join!(biased; sole.broker.request(&request, 2), isolate);
+    let isolation = async { isolate(&sole) };
+    let (reply, ()) = tokio::join!(biased; sole.broker.request(&request, 2), isolation);
     assert!(reply.is_err());
 }
 
@@ -74,6 +79,6 @@ async fn a_replaced_coordinator_does_not_claim_that_there_is_none() {
     let request = FindCoordinatorRequest { key: "group".into(), ..Default::default() };
     assert_eq!(sole.broker.ask(&request, 3).await.unwrap().node_id, 1);
     sole.broker.state.replicas.on_deposed();
-    sole.broker.state.redirect.set(Some(Leadership::Lost));
+    isolate(&sole);
     assert!(sole.broker.request(&request, 3).await.is_err());
 }

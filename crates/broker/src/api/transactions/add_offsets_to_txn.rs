@@ -11,6 +11,7 @@ use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context};
 use crate::coordinator::OFFSETS_TOPIC;
+use crate::steering::rules::{Occasion, Steering};
 
 /// The first API version whose clients understand the PRODUCER_FENCED error.
 const FENCED_FROM: i16 = 2;
@@ -28,7 +29,10 @@ pub async fn handle(
 ) -> Result<AddOffsetsToTxnResponse, CloseReason> {
     let producer = ProducerId(request.producer_id);
     let error = add(ctx, request, version).await?.err().unwrap_or(ErrorCode::None);
-    if error == ErrorCode::None && ctx.is_librdkafka() && ctx.state.config.failover_close {
+    if error == ErrorCode::None
+        && ctx.state.config.failover_close
+        && ctx.steer(Occasion::MissingCommit) != Steering::Serve
+    {
         let disconnect = ctx.disconnect.clone();
         ctx.state.transactions.announced_commits.watch(producer, move || {
             tracing::debug!(%producer, "no TxnOffsetCommit has followed AddOffsetsToTxn: closing the connection");

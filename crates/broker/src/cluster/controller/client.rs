@@ -1,11 +1,9 @@
-use std::collections::HashMap;
 use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::runtime::{Handle, boxed};
-use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time, timeout_at};
 use raftsman_metadata::Suspensions;
 use raftsman_net::Security;
@@ -27,6 +25,7 @@ use super::channels::{AttemptError, Purpose};
 use super::directories::UnreportedDirectories;
 use super::search::{Controllers, classify, max_reply_bytes};
 use crate::cluster::BrokerStatus;
+use crate::steering::SharedPeerTable;
 
 /// The total timeout, including retries, of requests that this broker originates, such as its registration.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,8 +44,7 @@ struct Inner {
     runtime: Handle,
     broker_status: Arc<BrokerStatus>,
     controllers: Arc<Controllers>,
-    /// Brokers that could not be reached, and when that was last reported.
-    unreachable: Mutex<HashMap<BrokerId, Instant>>,
+    peers: SharedPeerTable,
     unreported_directories: UnreportedDirectories,
 }
 
@@ -79,15 +77,15 @@ impl ControllerClient {
     pub fn new(
         runtime: Handle,
         broker_status: Arc<BrokerStatus>,
+        peers: SharedPeerTable,
         endpoints: Vec<(String, u16)>,
         security: Security,
         session_timeout: Duration,
     ) -> ControllerClient {
         let controllers = Arc::new(Controllers::new(endpoints, security, session_timeout));
-        let unreachable = Mutex::default();
         let unreported_directories = UnreportedDirectories::default();
         ControllerClient {
-            inner: Arc::new(Inner { runtime, broker_status, controllers, unreachable, unreported_directories }),
+            inner: Arc::new(Inner { runtime, broker_status, controllers, peers, unreported_directories }),
         }
     }
 
@@ -249,16 +247,11 @@ impl ControllerClient {
         .await
     }
 
-    /// Whether this broker lost its connection to `peer` less than `lately` ago.
-    pub(crate) fn lost_within(&self, peer: BrokerId, lately: Duration) -> bool {
-        self.inner.unreachable.lock().get(&peer).is_some_and(|at| at.elapsed() < lately)
-    }
-
     /// Reports to the controller, in the background, that the connection to `peer` broke. The controller then checks
     /// whether `peer` is alive. If the report fails, the controller still detects a dead broker by its missing
     /// heartbeats.
     pub(super) fn report_peer(&self, peer: BrokerId) {
-        self.inner.unreachable.lock().insert(peer, Instant::now());
+        self.inner.peers.update(|peers| peers.on_disconnected(peer, Instant::now()));
         let request = ReportUnreachableRequest { sender: Some(self.sender()), unreachable_broker: peer.0 };
         let client = self.clone();
         self.inner.runtime.spawn(boxed(async move {

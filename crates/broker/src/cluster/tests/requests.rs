@@ -19,6 +19,7 @@ pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
     ControllerClient::new(
         Handle::current(),
         Arc::new(broker_status),
+        Default::default(),
         endpoints,
         raftsman_net::Security::Plaintext,
         Duration::from_secs(1),

@@ -97,6 +97,7 @@ fn run(controller: &FakeController) -> Running {
     let client = ControllerClient::new(
         Handle::current(),
         broker_status.clone(),
+        Default::default(),
         vec![controller.endpoint()],
         raftsman_net::Security::Plaintext,
         Duration::from_secs(1),

@@ -1,12 +1,16 @@
 //! Sends clients to other brokers while this broker has no controller, by the product's rule.
 
-use raftsman_broker::sim::{GRACE, Leadership, must_redirect};
+use std::time::Duration;
+
+use raftsman_broker::steering::Leadership;
 use raftsman_types::{BrokerId, MonotonicTime};
 
 use super::BrokerProcess;
 use super::peers::PeerPurpose;
 use crate::simulation::environment::Environment;
 use crate::simulation::environment::event::{ClientRequest, ConnectionId};
+
+const GRACE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct Redirect {
@@ -41,8 +45,10 @@ impl BrokerProcess {
 
     /// A simulated Metadata request asks for all partitions.
     pub(super) fn redirect_after_lookup(&mut self, connection: ConnectionId, env: &mut Environment) {
+        let replicas = self.replicas.manager();
+        let led = || replicas.partitions().into_iter().filter_map(|at| replicas.certainty_without_controller(at));
         if self.redirect.alternative.is_some()
-            && must_redirect(Leadership::None, Leadership::of_all(self.replicas.manager()))
+            && matches!(led().map(Leadership::from).max(), None | Some(Leadership::Lost))
         {
             self.disconnect(connection, "a redirect", env);
         }

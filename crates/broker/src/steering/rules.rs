@@ -1,0 +1,170 @@
+//! The rules of steering. They do no I/O, and read no clock.
+
+use std::time::Duration;
+
+use raftsman_env::time::Instant;
+use raftsman_metadata::MetadataImage;
+use raftsman_types::BrokerId;
+
+use super::{ClientKind, Leadership, PeerTable};
+
+/// The time that a controller failover, a new connection and a running request each get to finish.
+pub const GRACE: Duration = Duration::from_secs(1);
+/// A client may notice a dead leader before this broker does, because a killed process needs some tens of milliseconds to
+/// close its connections. A refresh waits this long for the broker to notice too.
+const LOSS_DETECTION_WAIT: Duration = Duration::from_millis(40);
+/// How long a refresh waits for a new leader, if this broker has lost its connection to the old one.
+const ELECTION_WAIT: Duration = Duration::from_millis(600);
+/// How long Metadata responses for librdkafka list a fenced broker. It is not reported as any partition's leader.
+pub(crate) const LISTED_AFTER_FENCING: Duration = Duration::from_secs(5);
+/// How much later than this broker the other brokers may learn of a failure.
+const METADATA_LAG: Duration = Duration::from_secs(1);
+/// Every second broker prompts its clients this much later.
+const STAGGER: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Steering {
+    Serve,
+    /// Decide again at this time, or when the metadata changes.
+    Delay(Instant),
+    /// Close the connection after its running requests.
+    ServeAndClose,
+    /// Give up the request without a response.
+    Close,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Client {
+    pub kind: ClientKind,
+    pub connected_at: Instant,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Occasion<'a> {
+    /// A Metadata request for topics that `other_leaders` lead. `have_changed` compares the leaders with those at
+    /// `asked_at`.
+    Refresh { asked_at: Instant, other_leaders: &'a [BrokerId], have_changed: bool },
+    /// A Metadata response would list no broker.
+    NoBrokers,
+    /// A Metadata response is ready, for partitions with this leadership.
+    Metadata(Leadership),
+    /// A FindCoordinator response is ready, for partitions with this leadership.
+    Coordinator(Leadership),
+    /// A request waits for the controller or a coordinator.
+    Waiting { since: Instant },
+    /// AddOffsetsToTxn has not been followed by TxnOffsetCommit: see `coordinator::announced_commits`.
+    MissingCommit,
+    /// Another broker has failed.
+    Failure(Prompt, Usage),
+}
+
+/// Asks a connection whether its client has to learn of a failed broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Prompt {
+    pub broker: BrokerId,
+    /// Whether a connection stays open if it is not in use.
+    pub spares_quiet: bool,
+}
+
+/// What a client has done on a connection.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Usage {
+    /// The time of the last Metadata request.
+    pub refreshed_at: Option<Instant>,
+    /// The time of the last Produce or Fetch request.
+    pub used_at: Option<Instant>,
+    /// Whether that request was from a producer that is not idempotent.
+    pub may_duplicate: bool,
+}
+
+pub(crate) fn steer(client: Client, occasion: Occasion<'_>, peers: &PeerTable, now: Instant) -> Steering {
+    let is_librdkafka = client.kind == ClientKind::Librdkafka;
+    let was_bootstrapping = |at| at < client.connected_at + GRACE;
+    let is_redirected = |requested| client.kind.may_be_redirected() && is_better_off_elsewhere(requested, peers);
+    match occasion {
+        Occasion::Refresh { asked_at, other_leaders, have_changed } if !was_bootstrapping(asked_at) => {
+            // A client usually refreshes because it has lost a leader, and does so before a new one can be elected. If
+            // the response names the old leader, librdkafka does not ask again for a second.
+            if other_leaders.iter().any(|id| peers.was_disconnected_within(*id, ELECTION_WAIT, now)) {
+                delay(asked_at + ELECTION_WAIT, now, Steering::Serve)
+            } else if have_changed || other_leaders.is_empty() {
+                Steering::Serve
+            } else {
+                delay(asked_at + LOSS_DETECTION_WAIT, now, Steering::Serve)
+            }
+        }
+        // librdkafka would discard all its brokers, including the bootstrap servers.
+        Occasion::NoBrokers if is_librdkafka => Steering::Close,
+        // An error would make librdkafka forget the new coordinator that another broker has just named.
+        Occasion::Coordinator(Leadership::Lost) if is_redirected(Leadership::Lost) => Steering::Close,
+        // The client gets its response first, because the other brokers may know no more.
+        Occasion::Metadata(requested) | Occasion::Coordinator(requested)
+            if is_redirected(requested) && !was_bootstrapping(now) =>
+        {
+            Steering::ServeAndClose
+        }
+        Occasion::Waiting { since } => match peers.redirects_all_since() {
+            Some(isolated) => delay(since.max(isolated) + GRACE, now, Steering::Close),
+            None => Steering::Serve,
+        },
+        Occasion::MissingCommit if is_librdkafka => Steering::ServeAndClose,
+        Occasion::Failure(prompt, usage) if is_librdkafka && must_refresh(prompt, usage, peers) => {
+            Steering::ServeAndClose
+        }
+        _ => Steering::Serve,
+    }
+}
+
+fn delay(until: Instant, now: Instant, then: Steering) -> Steering {
+    if now < until { Steering::Delay(until) } else { then }
+}
+
+/// An isolated broker does not learn who has taken over its partitions. The partitions that a client has asked for decide.
+/// If the broker leads none of them, all its partitions decide.
+fn is_better_off_elsewhere(requested: Leadership, peers: &PeerTable) -> bool {
+    let deciding = |all| if requested == Leadership::None { all } else { requested };
+    peers.isolation().is_some_and(|isolation| !deciding(isolation.leadership).is_serving())
+}
+
+/// A host that loses power closes no connection, so librdkafka waits 60 s for its responses. It does refresh its metadata
+/// when any other connection closes, and since version 2.10 it abandons a broker that the metadata omits.
+///
+/// The refresh is unsafe for a producer that is not idempotent: librdkafka resends the batches of an abandoned broker even
+/// with `retries=0`, and versions before 2.10 send newer batches to the new leader first.
+///
+/// A quiet producer does not reconnect, and once librdkafka has lost a connection to every broker, it discards all but its
+/// bootstrap servers. Connections that have neither produced nor fetched, such as those to coordinators, therefore stay open.
+fn must_refresh(prompt: Prompt, usage: Usage, peers: &PeerTable) -> bool {
+    let Some(fenced_at) = peers.silent_since(prompt.broker) else { return false };
+    let omitted = fenced_at + LISTED_AFTER_FENCING;
+    let is_used = usage.used_at.is_some_and(|at| at >= omitted || !prompt.spares_quiet);
+    is_used && usage.refreshed_at < Some(omitted) && !usage.may_duplicate
+}
+
+/// Returns how long after a failure this broker prompts its clients, and how. Returns `None` if this broker is not active,
+/// or if its clients have no other broker to ask.
+///
+/// Every second broker waits longer, and closes only the connections that are in use. Otherwise a client would have no
+/// connection left for the refresh, and would report that all brokers are down.
+pub(super) fn prompt(image: &MetadataImage, this_broker: BrokerId, failed: BrokerId) -> Option<(Duration, Prompt)> {
+    let active = || image.brokers.keys().filter(|id| image.is_active(**id));
+    let is_second = active().position(|id| *id == this_broker).filter(|_| active().count() > 1)? % 2 == 1;
+    let delay = LISTED_AFTER_FENCING + METADATA_LAG + if is_second { STAGGER } else { Duration::ZERO };
+    Some((delay, Prompt { broker: failed, spares_quiet: is_second }))
+}
+
+/// Whether a Metadata response lists a fenced broker.
+///
+/// librdkafka discards an omitted broker while its partitions and transactions still refer to it, which stalls them for
+/// about a second. Its admin client contacts every listed broker, so a stopped broker is listed only if the request
+/// names topics. Java's share consumer needs the opposite: it stays with a failed leader until that is omitted.
+pub(crate) fn is_listed(
+    kind: ClientKind,
+    names_topics: bool,
+    broker: BrokerId,
+    peers: &PeerTable,
+    now: Instant,
+) -> bool {
+    let recent = peers.fencing(broker).filter(|fencing| now < fencing.at + LISTED_AFTER_FENCING);
+    kind == ClientKind::Librdkafka && recent.is_some_and(|fencing| fencing.is_failure || names_topics)
+}
