@@ -5,7 +5,7 @@ use crate::MonotonicTime;
 /// Detects that this process, or the whole machine, was suspended while the clock went on.
 ///
 /// The owner has to call [`look`](PauseDetector::look) several times within each `max_gap`.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct PauseDetector {
     last_look: MonotonicTime,
     max_gap: Duration,
@@ -16,6 +16,10 @@ impl PauseDetector {
     /// [`look`](PauseDetector::look) counts as a pause.
     pub fn new(now: MonotonicTime, max_gap: Duration) -> PauseDetector {
         PauseDetector { last_look: now, max_gap }
+    }
+
+    pub fn set_max_gap(&mut self, max_gap: Duration) {
+        self.max_gap = max_gap;
     }
 
     /// The length of the pause since the last call, if there was one.

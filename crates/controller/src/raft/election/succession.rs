@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_rpc::raft::Fitness;
+use raftsman_types::{MonotonicTime, PauseDetector};
 
 use crate::raft::node::timeouts::Position;
 use crate::raft::types::voter_sets::is_majority;
@@ -107,7 +108,8 @@ struct Unreachable {
 /// All times are measured from the start of the machine.
 #[derive(Debug, Default)]
 pub(super) struct Succession {
-    last_step: Duration,
+    detector: PauseDetector,
+    /// When the recent pauses ended.
     pauses: Vec<Duration>,
     /// The most recent leader, which is kept during an election.
     leader: Option<Vote>,
@@ -151,7 +153,7 @@ impl Succession {
 
     /// When the next `Event::Tick` is due, apart from the periodic ones.
     pub fn deadline(&self) -> Option<Duration> {
-        Some(self.next_poll).filter(|at| *at > self.last_step)
+        Some(self.next_poll).filter(|at| MonotonicTime::from_start(*at) > self.detector.last_look())
     }
 
     /// Returns why this controller must send no heartbeats.
@@ -176,7 +178,8 @@ impl Succession {
     }
 
     fn advance(&mut self, now: Duration, view: &View) {
-        if now > std::mem::replace(&mut self.last_step, now) + view.max_gap {
+        self.detector.set_max_gap(view.max_gap);
+        if self.detector.look(MonotonicTime::from_start(now)).is_some() {
             self.pauses.push(now);
         }
         self.pauses.retain(|at| now < *at + RECENT_LEASES * view.max_gap);
