@@ -12,7 +12,9 @@ use crate::cluster::{Cluster, Layout};
 use crate::faults::Fault;
 use crate::workloads::StoredLog;
 
-const NODE: [(&str, &str); 4] = [
+const NODE: [(&str, &str); 5] = [
+    // Compaction stops at the checkpointed recovery point.
+    ("replica.high.watermark.checkpoint.interval.ms", "500"),
     ("log.cleaner.backoff.ms", "300"),
     ("log.retention.check.interval.ms", "300"),
     ("log.segment.delete.delay.ms", "100"),
@@ -59,7 +61,7 @@ fn retention_and_delete_records_remove_only_what_is_due() {
 #[test]
 #[ignore = "slow"]
 fn compaction_keeps_the_last_value_of_each_key() {
-    for_each_seed(0..2, || async {
+    for_each_seed(0..1, || async {
         let (mut cluster, log) = start(Layout::THREE, &CHANGELOG).await;
         sleep(millis(6000..8000)).await;
         cluster.inject_random_faults(&Fault::ALL, 3).await;

@@ -148,7 +148,7 @@ fn a_queue_does_every_job_in_the_order_of_its_key() {
 #[test]
 #[ignore = "slow"]
 fn a_queue_survives_leaders_that_cannot_store_its_state() {
-    for_each_seed(0..2, async || {
+    for_each_seed(0..3, async || {
         let (mut cluster, progress) = start(Layout::THREE, &[]).await;
         let queue = Queue::start(&mut cluster, &progress, true, millis(1000..2000)).await;
         for partition in 0..Queue::TOPIC.partitions {

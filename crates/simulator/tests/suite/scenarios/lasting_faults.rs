@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions, NewTopic};
 use raftsman_log::fs::FileSystem;
-use raftsman_sim_env::{choose, for_each_seed, millis, network, one_in};
+use raftsman_sim_env::{choose, for_each_seed, millis, network, one_in, uptime};
 
 use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, NodeId, broker_address, host_of};
 use crate::faults::Fault;
@@ -87,7 +87,11 @@ async fn one_fault(lasting: Lasting, layout: Layout, target: Target) {
     lasting.inject(&mut cluster, victim);
     let limit = if lasting.is_silent() { FIRST_LIMIT_IF_SILENT } else { FIRST_LIMIT };
     let first = progress.expect_for(limit + LATER_LIMIT, limit).await;
+    let asked = uptime();
     let epoch = change_metadata(&cluster, "early").await;
+    let waited = uptime() - asked;
+    // Leaders continue without a controller, so the applications do not reveal a late transfer.
+    assert!(lasting != Lasting::CutFromBrokers || waited <= LATER_LIMIT, "no controller was reached for {waited:?}");
     let may_elect = victim == before.leader_id || lasting == Lasting::Common(Fault::CutLink);
     assert!(may_elect || epoch == before.leader_epoch, "the fault has caused a controller election");
     let later = progress.expect_for(millis(3500..6000), LATER_LIMIT).await;

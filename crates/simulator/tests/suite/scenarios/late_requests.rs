@@ -7,16 +7,21 @@ use raftsman_client::{
     Assignor, Client, ElectionType, GroupOptions, GroupProtocol, Membership, Transaction, TransactionalProducer,
 };
 use raftsman_env::time::{sleep, timeout};
+use raftsman_protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use raftsman_sim_env::{Process, for_each_seed, millis, network, uptime};
 use raftsman_types::TopicPartition;
 
 use super::coordinators::SMALL_INTERNAL_TOPICS;
 use crate::cluster::{Cluster, Layout, NodeId, broker_address};
-use crate::workloads::{Topic, Transactions, client};
+use crate::workloads::{Library, LibraryConnection, Topic, Transactions, client};
 
 const TOPIC: Topic = Topic { name: "orders", partitions: 1 };
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// The last version with topic names.
+const OFFSET_COMMIT_VERSION: i16 = 9;
 
 /// What the scenario's open connections send to a broker, until it arrives.
 struct Delay {
@@ -111,10 +116,15 @@ fn a_late_offset_commit_does_not_undo_a_later_one() {
 fn a_late_commit_from_outside_the_group_waits_for_the_close_that_follows_it() {
     for_each_seed(0..1, async || {
         let (cluster, group) = (start().await, "assigned");
-        let old = cluster.admin();
-        old.alter_offsets(group, &offset(1)).await.unwrap();
-        let delay = Delay::begin(old.group_coordinator(group).await.unwrap());
-        timeout(millis(200..400), old.alter_offsets(group, &offset(2))).await.unwrap_err();
+        cluster.admin().alter_offsets(group, &offset(1)).await.unwrap();
+        let coordinator = cluster.admin().group_coordinator(group).await.unwrap();
+        // A client would first look up the coordinator, possibly on the delayed connection.
+        let old = LibraryConnection::open(Library::Librdkafka, coordinator).await.unwrap();
+        let partitions = vec![OffsetCommitRequestPartition { committed_offset: 2, ..Default::default() }];
+        let topics = vec![OffsetCommitRequestTopic { name: TOPIC.name.into(), partitions, ..Default::default() }];
+        let commit = OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() };
+        let delay = Delay::begin(coordinator);
+        timeout(millis(200..400), old.ask(&commit, OFFSET_COMMIT_VERSION)).await.unwrap_err();
         cluster.admin().alter_offsets(group, &offset(3)).await.unwrap();
         delay.end().await;
         sleep(millis(0..2000)).await;

@@ -5,23 +5,24 @@ use std::time::Duration;
 use futures::future::{join, join_all};
 use raftsman_client::{Acks, Client, ClientOptions, Connection};
 use raftsman_env::random::random_range;
-use raftsman_env::time::{sleep, system_time};
+use raftsman_env::time::{sleep, system_time, timeout};
 use raftsman_protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
 use raftsman_protocol::{Records, Str};
 use raftsman_records::{BatchBuilder, Compression};
-use raftsman_sim_env::{choose, for_each_seed, millis, network};
-use raftsman_types::{LeaderEpoch, TopicPartition, WallTime};
+use raftsman_sim_env::{choose, for_each_seed, millis, network, uptime};
+use raftsman_types::{ErrorCode, LeaderEpoch, TopicPartition, WallTime};
 
 use crate::cluster::{BROKER_PORT, Cluster, Layout, NodeId, broker_address, host_of};
 use crate::faults::Fault;
-use crate::workloads::{Writer, read_keys};
+use crate::workloads::{Library, LibraryConnection, Writer, read_keys};
 
 /// The broker that leads at first. It is no controller.
 const LEADER: NodeId = 2;
 const REPLICAS: [NodeId; 3] = [LEADER, 1, 3];
 const LAYOUT: Layout = Layout::Combined { nodes: 3, controllers: 1 };
 const TOPICS: [&str; 2] = ["orders", "payments"];
+const SESSION_TIMEOUT: Duration = Duration::from_secs(1);
 const PARTITIONS: i32 = 3;
 /// The last version with topic names.
 const PRODUCE_VERSION: i16 = 12;
@@ -172,6 +173,39 @@ fn a_leader_without_followers_acknowledges_no_partition_of_a_request() {
                 assert!(stored.contains(&number), "{topic}-{partition} has lost the record {number}");
             }
         }
+    });
+}
+
+/// The old leader and its follower still satisfy `min.insync.replicas`, while the controller elects the third replica.
+#[test]
+#[ignore = "slow"]
+fn a_leader_that_is_isolated_with_one_follower_stops_once_it_is_replaced() {
+    for_each_seed(0..1, || async {
+        let mut cluster = Cluster::start(LAYOUT, &[]).await;
+        cluster.create_topic_on("orders", vec![REPLICAS.to_vec()], &[("min.insync.replicas", "2")]).await;
+        let is_accepted_by = async |id| {
+            let write =
+                async { LibraryConnection::open(Library::Java, id).await?.produce(("orders", 0), 1, None).await };
+            timeout(Duration::from_secs(1), write).await.ok().flatten() == Some(ErrorCode::None)
+        };
+        sleep(millis(500..1500)).await;
+        assert!(is_accepted_by(LEADER).await);
+        for id in [LEADER, 3] {
+            network::cut(host_of(id), host_of(1));
+            network::cut(host_of(1), host_of(id));
+        }
+        let started = uptime();
+        while !is_accepted_by(1).await {
+            assert!(uptime() - started < Duration::from_secs(10), "the leader is not replaced");
+            sleep(millis(50..100)).await;
+        }
+        sleep(SESSION_TIMEOUT).await;
+        for _ in 0..5 {
+            assert!(!is_accepted_by(LEADER).await, "the old leader accepts records a session after its replacement");
+            sleep(millis(0..500)).await;
+        }
+        cluster.repair().await;
+        cluster.expect_recovery().await;
     });
 }
 
