@@ -98,9 +98,7 @@ impl Server {
         let advertised = advertised_addresses(&config, &addresses);
         let http = [&console, &registry, &proxy].map(|thread| thread.as_ref().map(|thread| thread.address));
         tracing::info!("{}", start_line(&config, &addresses, &advertised, &directories, http));
-        if let Some(notice) = raftsman_types::version::unoptimized_notice() {
-            tracing::info!("{notice}");
-        }
+        raftsman_types::version::unoptimized_notice().inspect(|notice| tracing::info!("{notice}"));
         let (stop, stopped) = oneshot::channel();
         let (status_sender, status) = watch::channel(Status::default());
         let metadata = broker.as_ref().map(|broker| broker.state().metadata.subscribe());

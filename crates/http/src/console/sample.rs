@@ -33,6 +33,7 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
     let link = Arc::new(ControllerClient::new(
         Handle::current(),
         broker_status.clone(),
+        Default::default(),
         Vec::new(),
         Security::Plaintext,
         std::time::Duration::from_secs(1),

@@ -111,11 +111,9 @@ impl TestBroker {
         let security = raftsman_net::Security::Plaintext;
         let peers = Peers::new(config.node_id, security.clone());
         let metadata = MetadataCache::new(Arc::new(image));
-        let table = metadata.peers().clone();
-        let controller =
-            ControllerClient::new(Handle::current(), broker_status.clone(), table, Vec::new(), security, session);
+        let (table, tokio) = (metadata.peers().clone(), Handle::current);
+        let controller = ControllerClient::new(tokio(), broker_status.clone(), table, Vec::new(), security, session);
         let link = Arc::new(controller.clone());
-        let tokio = Handle::current;
         let replicas = ReplicaManager::open(replicas, vec![directory], link, tokio()).unwrap();
         let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
         let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio());

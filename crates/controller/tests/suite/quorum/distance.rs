@@ -84,7 +84,7 @@ async fn carry(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin
             .await;
             if let Some(stall) = link.stall {
                 if let Some(end) = stall.get() {
-                    raftsman_env::time::sleep_until((*end).into()).await;
+                    raftsman_env::time::sleep_until(*end).await;
                 } else if String::from_utf8_lossy(&bytes).contains(CLUSTER_ID) {
                     stall.get_or_init(|| Instant::now() + STALL);
                 }
