@@ -75,6 +75,8 @@ pub(super) struct FileContent {
     pub(super) durable: Vec<u8>,
     /// Position of the first byte that may differ from `durable`.
     pub(super) dirty_from: usize,
+    /// The end of the bytes that were changed since the last sync.
+    pub(super) dirty_to: usize,
     pub(super) modified: WallTime,
     /// The length up to which space is reserved.
     pub(super) reserved_bytes: u64,
@@ -130,6 +132,7 @@ impl FileContent {
     /// Records that these bytes were written or truncated.
     pub(super) fn mark_dirty(&mut self, bytes: Range<usize>) {
         self.dirty_from = self.dirty_from.min(bytes.start);
+        self.dirty_to = self.dirty_to.max(bytes.end);
         let around = |it: &Range<usize>| [it.start..it.end.min(bytes.start), it.start.max(bytes.end)..it.end];
         self.cached_only = self.cached_only.iter().flat_map(around).filter(|range| !range.is_empty()).collect();
     }
@@ -180,10 +183,13 @@ impl FileContent {
     }
 
     pub(super) fn sync(&mut self) {
-        let from = self.dirty_from.min(self.current.len()).min(self.durable.len());
+        let common = self.current.len().min(self.durable.len());
+        let end = std::mem::take(&mut self.dirty_to).min(common);
+        let overwritten = self.dirty_from.min(end)..end;
         let on_disk = Vec::from_iter(self.cached_only.iter().map(|range| self.durable[range.clone()].to_vec()));
-        self.durable.truncate(from);
-        self.durable.extend_from_slice(&self.current[from..]);
+        self.durable.truncate(common);
+        self.durable[overwritten.clone()].copy_from_slice(&self.current[overwritten]);
+        self.durable.extend_from_slice(&self.current[common..]);
         for (range, bytes) in self.cached_only.iter().zip(on_disk) {
             self.durable[range.clone()].copy_from_slice(&bytes);
         }

@@ -33,6 +33,8 @@ pub enum Fault {
     LateRequests,
     SlowNetwork,
     PacketLoss,
+    /// One of the node's log directories has no space left, or very little. Not part of [`Fault::ALL`].
+    FullDisk,
 }
 
 impl Fault {
@@ -94,6 +96,7 @@ impl Cluster {
             Fault::LateRequests => network::stall(millis(1000..8000), |_, peer| peer.ip() == host && one_in(2)),
             Fault::SlowNetwork => network::set_latency(ms(5)..millis(10..80)),
             Fault::PacketLoss => network::set_loss(0.02),
+            Fault::FullDisk => choose(&node.disk.all_mounts()).fill(choose(&[0, 1000, 100_000])),
         }
     }
 

@@ -74,7 +74,7 @@ impl Disk {
     }
 
     pub fn heal(&self) {
-        self.files.set_capacity(None);
+        self.all_mounts().iter().for_each(|mount| mount.files.set_capacity(None));
         let mounted = self.mounts.iter().map(|mount| &mount.speed);
         for speed in [&self.files_speed, &self.store_speed].into_iter().chain(mounted) {
             speed.set_sync_time(FAST_SYNC);

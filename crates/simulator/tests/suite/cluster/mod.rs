@@ -1,10 +1,11 @@
 //! Clusters of simulated machines.
 
+mod agreement;
 mod disk;
 mod node;
 pub mod object_store;
 pub mod replicas;
-mod storage;
+pub mod storage;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -41,6 +42,8 @@ impl Layout {
 
 pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
+    /// Settings that [`Cluster::create_topic`] gives each topic, unless the topic has its own value.
+    pub topic_settings: Vec<(&'static str, &'static str)>,
     clients: u8,
 }
 
@@ -59,11 +62,21 @@ impl Cluster {
             all.extend(settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
             (id, Node::new(id, is_broker, is_controller, all))
         };
-        let mut cluster = Cluster { nodes: brokers.clone().chain(controllers.clone()).map(node).collect(), clients: 0 };
+        let nodes = brokers.clone().chain(controllers.clone()).map(node).collect();
+        let mut cluster = Cluster { nodes, topic_settings: Vec::new(), clients: 0 };
         cluster.start_all().await;
         cluster.expect_recovery().await;
         assert!(!std::path::Path::new(LOG_DIRECTORY).exists(), "a node has used the real disk");
         cluster
+    }
+
+    /// Starts a new broker with the settings of the first one, and one log directory.
+    pub fn add_broker(&mut self) {
+        let (id, mut settings) = (self.brokers().len() as NodeId + 1, self.nodes[&1].settings.clone());
+        let voters = settings.iter().find(|(key, _)| key == "controller.quorum.voters").unwrap().1.clone();
+        settings.extend(identity(id, true, false, voters));
+        self.nodes.insert(id, Node::new(id, true, false, settings));
+        self.node(id).start();
     }
 
     pub fn node(&mut self, id: NodeId) -> &mut Node {
@@ -96,6 +109,7 @@ impl Cluster {
     /// Creates a topic with three replicas.
     pub async fn create_topic(&self, name: &str, partitions: i32, settings: &[(&str, &str)]) {
         tracing::info!("creating {name} with {partitions} partitions and {settings:?}");
+        let settings = BTreeMap::from_iter(self.topic_settings.iter().chain(settings).copied());
         let topic = NewTopic {
             name: name.to_owned(),
             partitions: Some(partitions),

@@ -1,6 +1,6 @@
 //! A machine, and the process of the node that runs on it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -48,6 +48,8 @@ pub struct Node {
     pub settings: Vec<(String, String)>,
     pub disk: Disk,
     pub metadata: BrokerMetadata,
+    /// Whether the process may exit with an error, as it does without a working log directory.
+    pub may_fail: Rc<Cell<bool>>,
     boot_id: u64,
     running: Option<Running>,
 }
@@ -60,8 +62,8 @@ struct Running {
 
 impl Node {
     pub fn new(id: NodeId, is_broker: bool, is_controller: bool, settings: Vec<(String, String)>) -> Node {
-        let disk = Disk::empty();
-        Node { id, is_broker, is_controller, settings, disk, metadata: Rc::default(), boot_id: random(), running: None }
+        let (disk, metadata, may_fail) = (Disk::empty(), Rc::default(), Rc::default());
+        Node { id, is_broker, is_controller, settings, disk, metadata, may_fail, boot_id: random(), running: None }
     }
 
     pub fn host(&self) -> Ipv4Addr {
@@ -91,15 +93,24 @@ impl Node {
         process.substitute(BootId(self.boot_id.to_string()));
         let metadata = ("metadata.log.dir".to_owned(), self.disk.metadata_directory.display().to_string());
         let settings = Vec::from_iter(self.is_controller.then_some(metadata).into_iter().chain(self.settings.clone()));
-        let ((terminate, terminated), (set_phase, phase)) = (oneshot::channel(), watch::channel(Phase::Starting));
-        let images = self.metadata.clone();
-        process.spawn_thread(move || run(&settings, terminated, &set_phase, &images));
+        let ((terminate, mut terminated), (set_phase, phase)) = (oneshot::channel(), watch::channel(Phase::Starting));
+        let (images, may_fail) = (self.metadata.clone(), self.may_fail.clone());
+        process.spawn_thread(move || {
+            if let Err(error) = run(&settings, &mut terminated, &set_phase, &images) {
+                assert!(may_fail.get(), "{error}");
+                tracing::info!("{error}");
+            }
+            set_phase.send_replace(Phase::Ended);
+            Process::current().kill();
+        });
         self.running = Some(Running { process, phase, terminate: Some(terminate) });
     }
 
     /// Like `SIGTERM`. The process ends some time later.
     pub fn terminate(&mut self) {
-        if let Some(terminate) = self.running.as_mut().and_then(|running| running.terminate.take()) {
+        if let Some(terminate) =
+            self.running.as_mut().filter(|it| it.process.is_alive()).and_then(|it| it.terminate.take())
+        {
             terminate.send(()).unwrap();
         }
     }
@@ -127,12 +138,12 @@ impl Node {
 /// The main thread of `raftsman server`.
 fn run(
     settings: &[(String, String)],
-    terminated: oneshot::Receiver<()>,
+    terminated: &mut oneshot::Receiver<()>,
     phase: &watch::Sender<Phase>,
     metadata: &BrokerMetadata,
-) {
+) -> Result<(), String> {
     let (config, _warnings) = ServerConfig::load(None, settings, std::iter::empty()).unwrap();
-    let server = Server::start(config, None).unwrap_or_else(|error| panic!("the node does not start: {error}"));
+    let server = Server::start(config, None).map_err(|error| format!("the node does not start: {error}"))?;
     metadata.replace(server.watch_metadata());
     let failed = async {
         if server.wait_ready().await.is_ok() {
@@ -142,12 +153,11 @@ fn run(
     };
     let wait = async {
         tokio::select! {
-            failure = failed => panic!("the node has failed: {failure}"),
-            Ok(()) = terminated => {}
+            failure = failed => Err(format!("the node has failed: {failure}")),
+            Ok(()) = terminated => Ok(()),
         }
     };
-    runtime::run(wait).unwrap();
-    server.shutdown(true);
-    phase.send_replace(Phase::Ended);
-    Process::current().kill();
+    let outcome = runtime::run(wait).unwrap();
+    server.shutdown(outcome.is_ok());
+    outcome
 }

@@ -25,6 +25,13 @@ impl Cluster {
 }
 
 impl Mount {
+    /// Leaves this many bytes free, until `Disk::heal`.
+    pub fn fill(&self, free: u64) {
+        self.files.set_capacity(Some(1 << 40));
+        let space = self.files.space(&self.path).unwrap();
+        self.files.set_capacity(Some(space.total - space.free + free));
+    }
+
     /// Makes all writes and syncs fail, until `MemoryFs::disarm`.
     pub fn fail(&self) {
         tracing::info!("the disk at {} fails", self.path.display());
@@ -43,10 +50,19 @@ impl Node {
 
     /// A snapshot of `disk.files`, including the page cache.
     pub fn copy_files(&self) -> MemoryFs {
-        let copy = MemoryFs::new();
-        copy_tree(&self.disk.files, &copy, Path::new("/"));
-        copy
+        copy_of(&self.disk.files, Path::new("/"))
     }
+}
+
+/// A new disk that has only this directory of `files`, if it exists.
+pub fn copy_of(files: &MemoryFs, directory: &Path) -> MemoryFs {
+    let copy = MemoryFs::new();
+    if files.exists(directory).unwrap() {
+        copy.create_directories(directory).unwrap();
+        copy_tree(files, &copy, directory);
+        directory.ancestors().for_each(|parent| copy.sync_directory(parent).unwrap());
+    }
+    copy
 }
 
 fn copy_tree(from: &MemoryFs, to: &MemoryFs, directory: &Path) {

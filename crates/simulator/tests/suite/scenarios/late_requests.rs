@@ -49,7 +49,7 @@ async fn start() -> Cluster {
     cluster
 }
 
-fn impatient_client(cluster: &Cluster) -> Client {
+fn short_timeout_client(cluster: &Cluster) -> Client {
     client(cluster, "impatient", millis(200..400))
 }
 
@@ -88,7 +88,7 @@ fn a_late_offset_commit_does_not_undo_a_later_one() {
         for (group, protocol) in
             [("classic", GroupProtocol::Classic(Assignor::Range)), ("kip-848", GroupProtocol::Consumer(None))]
         {
-            let client = impatient_client(&cluster);
+            let client = short_timeout_client(&cluster);
             client.topic(TOPIC.name).await.unwrap();
             let options = GroupOptions { group_id: group.to_owned(), protocol, ..GroupOptions::default() };
             let mut member = Membership::new(client.clone(), options);
@@ -149,7 +149,7 @@ async fn end(transaction: Transaction<'_>, commits: bool) {
 fn a_late_end_does_not_end_the_next_transaction() {
     for_each_seed(0..1, async || {
         let (cluster, id) = (start().await, "writer");
-        let (client, mut expected) = (impatient_client(&cluster), Vec::new());
+        let (client, mut expected) = (short_timeout_client(&cluster), Vec::new());
         let mut producer = Transactions::producer(&client, id).await;
         for (commits, reloads) in [(true, false), (false, false), (true, true)] {
             let [first, second] = ["first", "second"].map(|name| format!("{name} of {}", expected.len()));
@@ -175,7 +175,7 @@ fn a_late_end_does_not_end_the_next_transaction() {
 fn late_requests_neither_fence_a_producer_nor_lower_its_offsets() {
     for_each_seed(0..1, async || {
         let (cluster, id) = (start().await, "writer");
-        let client = impatient_client(&cluster);
+        let client = short_timeout_client(&cluster);
         Transactions::producer(&client, id).await;
         let coordinator = client.transaction_coordinator(id).await.unwrap();
         let delay = Delay::begin(coordinator);

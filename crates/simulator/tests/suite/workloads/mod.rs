@@ -2,6 +2,7 @@
 
 mod emulated;
 mod group;
+mod operator;
 mod progress;
 mod queue;
 mod records;
@@ -17,6 +18,7 @@ use raftsman_client::{Client, ClientOptions};
 
 pub use self::emulated::{EmulatedClient, Library, LibraryConnection, Role};
 pub use self::group::Group;
+pub use self::operator::{Operation, Operator};
 pub use self::progress::Progress;
 pub use self::queue::Queue;
 pub use self::records::Records;
