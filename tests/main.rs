@@ -19,6 +19,5 @@ mod queues;
 mod quickstarts;
 mod released;
 mod security;
-mod sim;
 mod takeover;
 mod tiering;

@@ -13,7 +13,6 @@ mod lint;
 mod proto;
 mod root;
 mod shard;
-mod sim;
 mod test;
 mod tidy;
 
@@ -43,8 +42,6 @@ enum Command {
     Dist(dist::Arguments),
     /// Run Streams, Connect, Flink and Spark with exactly-once while nodes are killed
     Ecosystem(ecosystem::Arguments),
-    /// Run the simulator
-    Sim(Forwarded),
     /// Reintroduce known bugs, one at a time, and check that the tests catch each
     Bugs(bugs::Arguments),
     /// Lint Python, JavaScript, Java and shell scripts, and check their types; installs the tools
@@ -80,7 +77,6 @@ fn main() -> ExitCode {
         Command::Conformance(arguments) => conformance::run(arguments),
         Command::Dist(arguments) => dist::run(arguments),
         Command::Ecosystem(arguments) => ecosystem::run(&arguments),
-        Command::Sim(Forwarded { arguments }) => sim::run(&arguments),
         Command::Bugs(arguments) => bugs::run(&arguments),
         Command::Lint => lint::run(),
         Command::Tidy => return tidy::run(&root::root()),
@@ -112,7 +108,7 @@ mod tests {
             "conformance tools kafka.server.FetchRequestTest#one --quick --all",
             "dist image deb --binary target/debug/raftsman --no-trial",
             "ecosystem streams-group --quick --kafka",
-            "bugs --sim 300 one",
+            "bugs --timeout 300 one",
             "bugs --shard 2/4",
             "test --long --shard 2/4",
             "codegen --check",
@@ -126,7 +122,7 @@ mod tests {
 
     #[test]
     fn options_of_other_programs_are_forwarded() {
-        let Ok(Command::Sim(Forwarded { arguments })) = parse("sim --help --seed 85") else { panic!("refused") };
+        let Ok(Command::Bench(Forwarded { arguments })) = parse("bench --help --seed 85") else { panic!("refused") };
         assert_eq!(arguments, ["--help", "--seed", "85"]);
     }
 

@@ -23,7 +23,6 @@ mod reserved_read;
 mod retry_log;
 pub mod schemas;
 pub mod share;
-pub mod sim;
 pub mod steering;
 pub mod telemetry;
 

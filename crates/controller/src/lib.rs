@@ -26,13 +26,13 @@
 //! - The log is purged only up to a snapshot that is on disk. openraft requests the purge while a
 //!   received snapshot is still being installed.
 
-pub mod actor;
+mod actor;
 mod client_metadata;
 mod config;
 mod controller;
 pub mod decide;
 mod health;
-pub mod heartbeat;
+mod heartbeat;
 pub mod hostile;
 mod metrics;
 mod raft;

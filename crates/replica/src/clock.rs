@@ -1,7 +1,7 @@
 use raftsman_env::time::{Instant, system_time};
 use raftsman_types::{MonotonicTime, WallTime};
 
-/// The clocks that replicas use: the system's, or a simulation's.
+/// The clocks that replicas use: the system's, or a test's.
 pub trait Clock: Send + Sync + 'static {
     /// A clock that never goes back, for lag, sessions and timeouts.
     fn monotonic(&self) -> MonotonicTime;

@@ -219,15 +219,6 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Returns a line that is about to be logged and says that a leader lacks committed records, if there is one.
-    pub fn pending_loss(&self) -> Option<String> {
-        self.tallies.lock().iter().find_map(|(incident, count)| {
-            let is_loss =
-                matches!(incident, Incident::Truncated { committed: true, .. } | Incident::SetAside(EMPTY_LEADER));
-            is_loss.then(|| incident.line(&count.partitions()))
-        })
-    }
-
     /// Records why `broker` left ISRs. `cause` replaces the generic cause in the broker's `LeftIsr` incidents that have
     /// not been logged yet.
     pub fn explain_leaving(&self, broker: BrokerId, cause: &'static str) {

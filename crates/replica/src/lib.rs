@@ -19,8 +19,7 @@
 //!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `troubles`, `wakes`.
 //!
 //! All modules are synchronous, except for `background::drivers`, `streams`, repairs and the object storage
-//! operations. In a simulation, [`sim`] replaces `background::drivers` and `streams`, and returns the object storage
-//! operations as futures.
+//! operations.
 //!
 //! # Rules for changes
 //!
@@ -58,7 +57,6 @@ mod publish;
 mod replicas;
 mod requests;
 mod settings;
-pub mod sim;
 mod startup;
 mod streams;
 mod subscriptions;

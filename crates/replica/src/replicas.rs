@@ -50,7 +50,7 @@ pub(crate) struct Replicas {
     pub drivers: Box<dyn Drivers>,
 }
 
-/// Runs the background work on threads and tasks. The default methods do nothing, which suits a simulation
+/// Runs the background work on threads and tasks. The default methods do nothing, which suits a test
 /// that runs each step itself.
 pub(crate) trait Drivers: Send + Sync {
     /// Starts the threads, and the tasks for ISR changes and for object storage.

@@ -3,7 +3,6 @@
 //! [`ProcessCluster`] is the one rig for clusters of real processes. Its nodes can be killed, and
 //! their disks, networks and clocks made to fail; [`Tools`] administers it, and a [`Load`] checks
 //! what clients saw. A [`Protection`] secures it, and clients then need an [`Access`].
-//! `simulation` runs the same code without processes.
 //!
 //! Tests wait for conditions with [`wait_until`], never for a fixed time, and [`require`] what they
 //! need besides Rust.
@@ -32,8 +31,6 @@ mod process_node;
 mod protection;
 mod released;
 mod running_command;
-#[cfg(feature = "simulation")]
-pub mod simulation;
 mod temporary_cluster;
 mod tools;
 mod wait;

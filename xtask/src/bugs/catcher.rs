@@ -75,7 +75,7 @@ impl Catcher {
         let mut tests = catalog::list(&built)?;
         tests.retain(|test| self.selects(test));
         // Whatever the tests start is built now, so that the timeout does not include a build.
-        if tests.iter().any(|test| test.name.starts_with("tests/") && !test.name.starts_with("tests/sim::")) {
+        if tests.iter().any(|test| test.name.starts_with("tests/")) {
             build("build", &["--package=raftsman-cli"])?;
         }
         if tests.iter().any(|test| test.name.starts_with("tests/power_cuts::metadata_store")) {

@@ -22,9 +22,6 @@ use crate::root::{root, target};
 use crate::shard::Shard;
 use crate::test::pool::Pool;
 
-/// The exit code of `timeout` after it has killed its command.
-const TIMED_OUT: i32 = 124;
-
 struct Bug {
     name: String,
     description: String,
@@ -39,10 +36,7 @@ pub struct Arguments {
     /// Only list the bugs
     #[arg(long, conflicts_with = "names")]
     list: bool,
-    /// Run up to this many seeds of the simulator instead of the tests, and print how many it took
-    #[arg(long, value_name = "SEEDS")]
-    sim: Option<u64>,
-    /// Kill a test, or the simulator, that runs longer than this
+    /// Kill a test that runs longer than this
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u64,
     /// Run only the Kth of N parts of the bugs
@@ -50,12 +44,9 @@ pub struct Arguments {
     shard: Shard,
 }
 
-/// A bug that the simulator does not catch is not an error, because the simulator does not run all
-/// of the product's code.
-///
 /// # Errors
 /// Names the bugs that were not caught, and the patches that no longer apply.
-pub fn run(Arguments { names, list, sim, timeout, shard }: &Arguments) -> Result<(), String> {
+pub fn run(Arguments { names, list, timeout, shard }: &Arguments) -> Result<(), String> {
     let mut bugs = read_all()?;
     if *list {
         shard.select(bugs).iter().for_each(|bug| println!("{:<36} {}", bug.name, bug.description));
@@ -67,10 +58,7 @@ pub fn run(Arguments { names, list, sim, timeout, shard }: &Arguments) -> Result
     bugs.retain(|bug| names.is_empty() || names.contains(&bug.name));
     let bugs = shard.select(bugs);
     check_patches(&bugs)?;
-    match *sim {
-        Some(seeds) => simulate(&bugs, seeds, *timeout),
-        None => test(&bugs, Duration::from_secs(*timeout)),
-    }
+    test(&bugs, Duration::from_secs(*timeout))
 }
 
 /// Checks that every patch applies to the present sources.
@@ -225,39 +213,6 @@ fn apply(copy: &Path, patch: &Path) -> Result<(), String> {
     }
 }
 
-/// Runs seeds of the simulator with each bug.
-fn simulate(bugs: &[Bug], seeds: u64, timeout_seconds: u64) -> Result<(), String> {
-    println!("{:<36} {:>7} {:>6}  rule it breaks", "bug", "seeds", "s");
-    let (count, jobs) = (seeds.to_string(), std::thread::available_parallelism().map_or(1, usize::from).to_string());
-    for bug in bugs {
-        let copy = fresh_copy()?;
-        apply(&copy, &bug.patch)?;
-        let simulator = ["--profile", "sim", "-p", "raftsman-tests", "--example", "sim"];
-        let built = cargo(&copy, "build").args(simulator).output().map_err(|error| error.to_string())?;
-        if !built.status.success() {
-            return Err(format!("{} does not compile:\n{}", bug.name, String::from_utf8_lossy(&built.stderr)));
-        }
-        let began = Instant::now();
-        let mut run = Command::new("timeout");
-        run.arg(timeout_seconds.to_string()).arg(copy_target().join("sim/examples/sim")).current_dir(&copy);
-        run.args(["--until-failure", "--seeds", &count, "--jobs", &jobs]);
-        let output = run.output().map_err(|error| format!("{run:?}: {error}"))?;
-        let printed = String::from_utf8_lossy(&output.stdout).into_owned();
-        let found = printed.lines().filter_map(|line| line.strip_prefix("seed ")?.split_once(": "));
-        let found = found.filter_map(|(seed, rule)| Some((seed.parse::<u64>().ok()?, rule))).min();
-        let seconds = began.elapsed().as_secs_f64();
-        match found {
-            Some((seed, rule)) => println!("{:<36} {:>7} {seconds:>6.0}  {rule}", bug.name, seed + 1),
-            None if output.status.success() => println!("{:<36} {:>7} {seconds:>6.0}", bug.name, format!(">{seeds}")),
-            None if output.status.code() == Some(TIMED_OUT) => {
-                return Err(format!("{}: the simulator timed out: raise --timeout", bug.name));
-            }
-            None => return Err(format!("{}: {}", bug.name, String::from_utf8_lossy(&output.stderr))),
-        }
-    }
-    Ok(())
-}
-
 /// The target directory of the copy.
 fn copy_target() -> PathBuf {
     target().join("bugs/target")
@@ -266,7 +221,7 @@ fn copy_target() -> PathBuf {
 /// A cargo command that runs in the copy.
 fn cargo(copy: &Path, subcommand: &str) -> Command {
     let mut command = crate::cargo::cargo(&[subcommand]);
-    command.current_dir(copy).env("CARGO_TARGET_DIR", copy_target()).env("CARGO_PROFILE_SIM_INCREMENTAL", "true");
+    command.current_dir(copy).env("CARGO_TARGET_DIR", copy_target());
     command
 }
 

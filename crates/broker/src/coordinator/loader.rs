@@ -15,12 +15,12 @@ use super::CoordinatorLog;
 use super::incident_log::Line;
 use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
-use raftsman_replica::{AppendError, FetchError, ReplicaRole};
+use raftsman_replica::{AppendError, FetchError, PartitionState, ReplicaRole};
 
 /// The size of each read while a partition is loaded (`offsets.load.buffer.size`).
 const READ_BYTES: usize = 5 << 20;
 /// The pause before a failed load is tried again.
-pub(super) const RETRY: Duration = Duration::from_millis(200);
+const RETRY: Duration = Duration::from_millis(200);
 /// How long one load attempt waits for the log's existing records to be committed.
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
 
@@ -75,49 +75,18 @@ async fn load<M: Machine>(
     leader_epoch: LeaderEpoch,
 ) -> Result<Stored<M>, LoadError> {
     let log = Arc::clone(&runtime.log);
-    let plan = LoadRange::make(&*log, at, leader_epoch)?;
-    if let Some(last_offset) = plan.must_commit() {
-        log.committed(at, leader_epoch, last_offset, COMMIT_WAIT).await?;
+    let leads = |state: &PartitionState| state.role == ReplicaRole::Leader && state.leader_epoch == leader_epoch;
+    let state = log.state(at).filter(leads).ok_or(LoadError::NotLeader)?;
+    // The log cannot grow during the load, because its only writer is the coordinator that is being loaded.
+    let (start, end) = (state.log_start_offset, state.log_end_offset);
+    // The shard must never serve state that a later leader might lack.
+    if end > start {
+        log.committed(at, leader_epoch, end - 1, COMMIT_WAIT).await?;
     }
     // Loads run on a limited number of blocking threads, because a failover can move many large partitions to this
     // broker.
     let _place = runtime.loads.acquire().await.map_err(|_| LoadError::Stopping)?;
-    spawn_blocking(move || plan.read(&*log)).await.map_err(|_| LoadError::Stopping)?
-}
-
-/// The part of a log that a shard is loaded from.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct LoadRange {
-    at: TopicIdPartition,
-    leader_epoch: LeaderEpoch,
-    start: Offset,
-    end: Offset,
-}
-
-impl LoadRange {
-    /// Returns the range of the whole log, if this broker leads the partition in this epoch. The log cannot grow during
-    /// the load, because its only writer is the coordinator that is being loaded.
-    pub fn make(
-        log: &dyn CoordinatorLog,
-        at: TopicIdPartition,
-        leader_epoch: LeaderEpoch,
-    ) -> Result<LoadRange, LoadError> {
-        let now = log.state(at).filter(|state| state.role == ReplicaRole::Leader).ok_or(LoadError::NotLeader)?;
-        if now.leader_epoch != leader_epoch {
-            return Err(LoadError::NotLeader);
-        }
-        Ok(LoadRange { at, leader_epoch, start: now.log_start_offset, end: now.log_end_offset })
-    }
-
-    /// Returns the last offset of the range, or `None` if the range is empty. This offset must be committed before the
-    /// load, so that the shard never serves state that a later leader might lack.
-    pub fn must_commit(&self) -> Option<Offset> {
-        (self.end > self.start).then_some(self.end - 1)
-    }
-
-    pub fn read<M: Machine>(&self, log: &dyn CoordinatorLog) -> Result<Stored<M>, LoadError> {
-        read_all(log, self.at, self.leader_epoch, self.start, self.end)
-    }
+    spawn_blocking(move || read_all(&*log, at, leader_epoch, start, end)).await.map_err(|_| LoadError::Stopping)?
 }
 
 /// Replays everything from `start` to `end`.

@@ -4,8 +4,7 @@
 //!
 //! A request is applied to its shard directly on the calling thread, under the shard's lock. There is one background
 //! task for all timers, one for each shard that is being loaded, one for each shard with uncommitted records, and one
-//! for each request to another broker. Idle partitions need no task. `shell` spawns these tasks, and `stepped` replaces
-//! them in simulations.
+//! for each request to another broker. Idle partitions need no task.
 //!
 //! Reading order: [`CoordinatorService`], [`TransactionService`], [`ShareStateService`], `runtime`, `shard_driver`,
 //! `loader`.
@@ -26,8 +25,6 @@ mod runtime;
 mod service;
 mod shard_driver;
 mod share_state;
-mod shell;
-pub(crate) mod stepped;
 #[cfg(test)]
 mod tests;
 mod timer;

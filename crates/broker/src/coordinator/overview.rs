@@ -25,7 +25,7 @@ impl CoordinatorService {
     /// Visits the groups that this broker coordinates, except those that are still loading.
     pub(crate) fn visit_groups(&self, mut visit: impl FnMut(&Str, &StoredGroup)) {
         for driver in self.runtime.drivers() {
-            driver.inspect(|_, state| {
+            driver.inspect(|state| {
                 state.into_iter().flat_map(|state| state.groups()).for_each(|(name, group)| visit(name, group))
             });
         }
@@ -33,7 +33,7 @@ impl CoordinatorService {
 
     /// Returns `None` unless this broker coordinates the group and has loaded it.
     pub(crate) fn inspect_group<T>(&self, name: &str, look: impl FnOnce(&StoredGroup) -> T) -> Option<T> {
-        self.runtime.driver_of(name).ok()?.inspect(|_, state| state?.group(name).map(look))
+        self.runtime.driver_of(name).ok()?.inspect(|state| state?.group(name).map(look))
     }
 
     /// Returns the number of groups that this broker coordinates, by type and state. Waits until pending group changes

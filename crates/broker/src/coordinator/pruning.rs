@@ -74,9 +74,8 @@ async fn rewrite(runtime: &Runtime<ShareState>, driver: &Driver) -> Result<Optio
     // snapshot, but all its records are at or above that offset, so pruning keeps them.
     let Some(log) = runtime.log.state(driver.at) else { return Ok(None) };
     let records = usize::try_from(log.log_end_offset - log.log_start_offset).unwrap_or(0);
-    let keys: Option<Vec<Key>> = driver.inspect(|_, state| {
-        state.filter(|state| records > 2 * state.len()).map(|state| state.keys().cloned().collect())
-    });
+    let keys: Option<Vec<Key>> = driver
+        .inspect(|state| state.filter(|state| records > 2 * state.len()).map(|state| state.keys().cloned().collect()));
     let Some(keys) = keys else { return Ok(None) };
     let timeout = runtime.response_timeout();
     let writes = stream::iter(keys).map(|key| async move {

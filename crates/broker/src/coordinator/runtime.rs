@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
+use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::sync::{Mutex, RwLock};
 use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta, ShardBytes};
@@ -18,9 +19,8 @@ use super::batches::Limits;
 use super::failures::Failures;
 use super::incident_log::{IncidentLog, Line};
 use super::shard_driver::{ShardDriver, ShardReply};
-use super::shell::Shell;
 use super::timer::Timer;
-use super::{CoordinatorLog, RequestContext, moves};
+use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;
 
 /// The maximum number of coordinator partitions that are loaded from their logs concurrently.
@@ -32,9 +32,9 @@ const CREATION_WAIT: Duration = Duration::from_secs(2);
 const ELECTION_WAIT: Duration = Duration::from_millis(50);
 
 /// The error for a request whose [`ShardDriver`] was dropped without responding. This happens only at shutdown.
-pub(super) const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
+const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
 /// The error for a request that timed out. The request's writes may still be committed. A retry is safe.
-pub(super) const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
+const TIMEOUT_ERROR: ErrorCode = ErrorCode::CoordinatorNotAvailable;
 
 /// A function that performs a coordinator's call to another service, such as writing transaction markers. It reports
 /// failures in the `CallResult`. The `LeaderEpoch` is that of the partition whose shard makes the call.
@@ -46,7 +46,8 @@ pub(super) type CallSender<M> =
 pub(super) struct Runtime<M: Machine> {
     pub config: Arc<M::Config>,
     pub log: Arc<dyn CoordinatorLog>,
-    pub shell: Shell<M>,
+    pub tokio: Handle,
+    pub dial: Arc<CallSender<M>>,
     pub timer: Timer,
     pub stopped: Notify,
     /// Notified when a shard finishes loading or a partition's leader changes. Wakes the requests that wait for a
@@ -79,7 +80,8 @@ pub(super) struct RuntimeConfig {
 impl<M: Machine> Runtime<M> {
     /// Creates a runtime without shards. [`Runtime::publish`] tells it which partitions this broker leads.
     pub fn new(
-        shell: Shell<M>,
+        tokio: Handle,
+        dial: Arc<CallSender<M>>,
         log: Arc<dyn CoordinatorLog>,
         machine: M::Config,
         config: RuntimeConfig,
@@ -88,7 +90,8 @@ impl<M: Machine> Runtime<M> {
         Arc::new(Runtime {
             config: Arc::new(machine),
             log,
-            shell,
+            tokio,
+            dial,
             timer: Timer::new(),
             stopped: Notify::new(),
             shards_changed: Notify::new(),
@@ -143,7 +146,7 @@ impl<M: Machine> Runtime<M> {
         self.driver_at(TopicIdPartition { topic_id: topic.id, partition })
     }
 
-    pub fn driver_at(&self, at: TopicIdPartition) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
+    fn driver_at(&self, at: TopicIdPartition) -> Result<Arc<ShardDriver<M>>, ErrorCode> {
         self.drivers.read().get(&at).cloned().ok_or(ErrorCode::NotCoordinator)
     }
 
@@ -181,6 +184,11 @@ impl<M: Machine> Runtime<M> {
                 return;
             }
         }
+    }
+
+    /// Starts loading a shard's log.
+    pub fn load(self: &Arc<Self>, driver: Arc<ShardDriver<M>>) {
+        self.tokio.spawn(boxed(loader::run(Arc::clone(self), driver)));
     }
 
     pub fn limits(&self) -> Limits {
@@ -305,7 +313,7 @@ impl<M: Machine> Runtime<M> {
         if let Some(epoch) = epoch {
             let driver = ShardDriver::new(Arc::clone(self), changed.at, epoch);
             drivers.insert(changed.at, Arc::clone(&driver));
-            self.shell.load(self, driver);
+            self.load(driver);
         }
     }
 }

@@ -16,7 +16,6 @@ use tokio::sync::{Mutex, oneshot};
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply};
-use super::shell::Shell;
 use super::{CLOCK, CommitConnection, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
@@ -83,13 +82,8 @@ impl CoordinatorService {
         dial: Arc<CallSender<Groups>>,
         tokio: Handle,
     ) -> CoordinatorService {
-        let shell = Shell::Running(tokio.clone(), dial);
-        let runtime = Runtime::new(shell, log, machine, config, Arc::new(*CLOCK));
+        let runtime = Runtime::new(tokio.clone(), dial, log, machine, config, Arc::new(*CLOCK));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
-        CoordinatorService::with(runtime)
-    }
-
-    pub(super) fn with(runtime: Arc<Runtime<Groups>>) -> CoordinatorService {
         CoordinatorService { runtime, creation: Arc::default() }
     }
 
@@ -185,7 +179,7 @@ impl CoordinatorService {
     }
 
     /// Passes a request to its shard. Returns the response, or a receiver if the response is deferred.
-    pub(super) fn put(
+    fn put(
         &self,
         request_context: &RequestContext,
         request: &Request,
@@ -246,7 +240,7 @@ impl CoordinatorService {
     }
 
     /// The `__consumer_offsets` partition of the request's group, or `None` if this broker is not the coordinator.
-    pub(super) fn partition_of(&self, request: &Request) -> Option<TopicIdPartition> {
+    fn partition_of(&self, request: &Request) -> Option<TopicIdPartition> {
         self.driver_of(request).ok().map(|driver| driver.at)
     }
 

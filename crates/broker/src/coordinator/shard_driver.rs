@@ -7,6 +7,8 @@ use raftsman_coordinator::runtime::{
     Budget, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
 };
+use raftsman_env::random::rng;
+use raftsman_env::runtime::boxed;
 use raftsman_env::sync::{Mutex, MutexGuard};
 use raftsman_env::time::sleep;
 use raftsman_metadata::{MetadataImage, ShardBytes};
@@ -57,10 +59,10 @@ struct Inner<M: Machine> {
 
 /// A write that is in the log and not known to be committed.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Uncommitted {
+struct Uncommitted {
     incarnation: u64,
     write: WriteId,
-    pub last_offset: Offset,
+    last_offset: Offset,
 }
 
 enum Phase<M: Machine> {
@@ -187,13 +189,16 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Passes the shard the result of its call to another service. The result is dropped if the shard has been reloaded
-    /// since it made the call.
-    pub fn on_call_result(self: &Arc<Self>, incarnation: u64, response: M::CallResult) {
-        let mut inner = self.inner.lock();
-        if inner.incarnation == incarnation {
-            self.step(&mut inner, Event::CallResult(response));
-        }
+    /// Starts the shard's call to another service. The result is dropped if the shard is reloaded meanwhile.
+    fn start_call(self: &Arc<Self>, incarnation: u64, call: M::Call) {
+        let (driver, response) = (Arc::clone(self), (self.runtime.dial)(self.leader_epoch, call));
+        self.runtime.tokio.spawn(boxed(async move {
+            let response = response.await;
+            let mut inner = driver.inner.lock();
+            if inner.incarnation == incarnation {
+                driver.step(&mut inner, Event::CallResult(response));
+            }
+        }));
     }
 
     /// Appends the marker that ends a producer's transaction, and returns its offset.
@@ -232,13 +237,11 @@ impl<M: Machine> ShardDriver<M> {
         self.drop_shard(&mut self.inner.lock(), Phase::Retired, ErrorCode::NotCoordinator);
     }
 
-    /// Calls `look` with the shard's incarnation, which changes on every reload, and with the shard's state. The state
-    /// is `None` unless the shard is active.
-    pub fn inspect<T>(&self, look: impl FnOnce(u64, Option<&M::State>) -> T) -> T {
-        let inner = self.inner.lock();
-        match &inner.phase {
-            Phase::Active(shard) => look(inner.incarnation, Some(shard.state())),
-            Phase::Loading | Phase::Retired => look(inner.incarnation, None),
+    /// Calls `look` with the shard's state, which is `None` unless the shard is active.
+    pub fn inspect<T>(&self, look: impl FnOnce(Option<&M::State>) -> T) -> T {
+        match &self.inner.lock().phase {
+            Phase::Active(shard) => look(Some(shard.state())),
+            Phase::Loading | Phase::Retired => look(None),
         }
     }
 
@@ -289,7 +292,7 @@ impl<M: Machine> ShardDriver<M> {
             match effect {
                 Effect::Reply { request, reply } => inner.respond(request, Ok(reply)),
                 Effect::Reject { request, error } => inner.respond(request, Err(error)),
-                Effect::Call(call) => self.runtime.shell.call(Arc::clone(self), inner.incarnation, call),
+                Effect::Call(call) => self.start_call(inner.incarnation, call),
                 Effect::Report(incident) => self.runtime.report(incident.into()),
                 Effect::Append { write, transaction, records } => match self.append(now, transaction, &records) {
                     Written::All(last_offset) => {
@@ -363,7 +366,7 @@ impl<M: Machine> ShardDriver<M> {
     /// Rejects all waiting requests and reloads the log, because the state in memory may differ from the log.
     fn reload(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>, error: ErrorCode) {
         self.drop_shard(inner, Phase::Loading, error);
-        self.runtime.shell.load(&self.runtime, Arc::clone(self));
+        self.runtime.load(Arc::clone(self));
     }
 
     fn drop_shard(&self, inner: &mut MutexGuard<'_, Inner<M>>, next: Phase<M>, error: ErrorCode) {
@@ -388,13 +391,13 @@ impl<M: Machine> ShardDriver<M> {
     /// Starts the task that waits for commits, unless it is already running.
     fn await_commit(self: &Arc<Self>, inner: &mut MutexGuard<'_, Inner<M>>) {
         if !std::mem::replace(&mut inner.is_committing, true) {
-            self.runtime.shell.follow_commits(Arc::clone(self));
+            self.runtime.tokio.spawn(boxed(Arc::clone(self).follow_commits()));
         }
     }
 
     /// Waits for commits until no uncommitted write is left. Each iteration waits only for the newest write, because
     /// its commit implies that all earlier writes are committed.
-    pub async fn follow_commits(self: Arc<Self>) {
+    async fn follow_commits(self: Arc<Self>) {
         while let Some(newest) = self.next_uncommitted() {
             let log = &self.runtime.log;
             let outcome = log.committed(self.at, self.leader_epoch, newest.last_offset, COMMIT_WAIT).await;
@@ -406,7 +409,7 @@ impl<M: Machine> ShardDriver<M> {
 
     /// Takes the newest uncommitted write, so that the task in `follow_commits` can wait for its commit. If there is
     /// none, that task must end, because the next write starts a new one.
-    pub fn next_uncommitted(&self) -> Option<Uncommitted> {
+    fn next_uncommitted(&self) -> Option<Uncommitted> {
         let mut inner = self.inner.lock();
         let next = inner.uncommitted.take();
         inner.is_committing = next.is_some();
@@ -414,7 +417,7 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Handles the outcome of a wait for a commit. Returns the backoff before the next wait, if any.
-    pub fn handle_commit_result(
+    fn handle_commit_result(
         self: &Arc<Self>,
         newest: Uncommitted,
         outcome: Result<(), AppendError>,
@@ -464,7 +467,7 @@ impl<M: Machine> Inner<M> {
         let mut effects = Vec::new();
         if let Phase::Active(shard) = &mut self.phase {
             shard.limit_records(runtime.limits().record());
-            runtime.shell.with_rng(|rng| shard.step(now, event, rng, &mut effects));
+            shard.step(now, event, &mut rng(), &mut effects);
         }
         effects
     }

@@ -13,8 +13,7 @@ use raftsman_replica::{ReplicaManager, SystemClock};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch};
 use tokio::sync::Mutex;
 
-use super::runtime::{Runtime, RuntimeConfig, leader_of};
-use super::shell::Shell;
+use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::{RequestContext, pruning, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Peers, ask_share_state};
@@ -44,8 +43,8 @@ impl ShareStateService {
             message_max_bytes: config.message_max_bytes,
             budgets: config.budgets.clone(),
         };
-        let shell = Shell::Running(tokio.clone(), Arc::new(|_, call| match call {}));
-        let runtime = Runtime::new(shell, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));
+        let dial: Arc<CallSender<ShareState>> = Arc::new(|_, call| match call {});
+        let runtime = Runtime::new(tokio.clone(), dial, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         tokio.spawn(boxed(pruning::run(Arc::downgrade(&runtime))));
         ShareStateService { runtime, own_id: config.node_id, peers, creation: Arc::default() }
@@ -134,7 +133,7 @@ impl ShareStateService {
     pub(crate) fn all_stored(&self) -> Vec<(Key, Arc<Stored>)> {
         let mut all = Vec::new();
         for driver in self.runtime.drivers() {
-            driver.inspect(|_, state| {
+            driver.inspect(|state| {
                 all.extend(state.into_iter().flatten().map(|(key, stored)| (key.clone(), Arc::clone(stored))));
             });
         }

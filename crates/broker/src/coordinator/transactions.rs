@@ -16,7 +16,6 @@ use tokio::sync::Mutex;
 
 use super::announced_commits::AnnouncedCommits;
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
-use super::shell::Shell;
 use super::{CLOCK, CoordinatorService, MarkerWriter, RequestContext, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
@@ -77,9 +76,9 @@ impl TransactionService {
             message_max_bytes: config.message_max_bytes,
             budgets: config.budgets.clone(),
         };
-        let shell = Shell::Running(tokio.clone(), dial(producer_ids, markers.clone()));
+        let dial = dial(producer_ids, markers.clone());
         let machine = config.transactions.machine.clone();
-        let runtime = Runtime::new(shell, Arc::new(replicas), machine, shared, Arc::new(*CLOCK));
+        let runtime = Runtime::new(tokio.clone(), dial, Arc::new(replicas), machine, shared, Arc::new(*CLOCK));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         let elsewhere = Batches::new(peers.clone(), tokio);
         TransactionService {
@@ -203,7 +202,7 @@ impl TransactionService {
             overview.oldest = overview.oldest.max(Duration::from_millis(age));
         };
         for driver in self.runtime.drivers() {
-            driver.inspect(|_, state| state.into_iter().flat_map(|state| state.values()).for_each(|t| count(t)));
+            driver.inspect(|state| state.into_iter().flat_map(|state| state.values()).for_each(|t| count(t)));
         }
         overview
     }

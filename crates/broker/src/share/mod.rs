@@ -14,7 +14,7 @@ mod abandoned;
 mod backlog;
 mod connection;
 mod dead_letters;
-pub(crate) mod decoding;
+mod decoding;
 mod driver;
 mod expiry;
 mod findings;

@@ -345,14 +345,14 @@ async fn select(
 ///
 /// # Errors
 /// CORRUPT_MESSAGE if a batch cannot be parsed.
-pub fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
+pub(super) fn batches(fetched: &Fetched) -> Result<Vec<RecordBatch>, ErrorCode> {
     let batches = fetched.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false));
     batches.collect::<Result<_, _>>().map_err(|_| ErrorCode::CorruptMessage)
 }
 
 /// Returns a batch's offset range and whether the batch may be delivered. Under `read_committed`, batches of aborted
 /// transactions are not delivered. Transaction markers are delivered, and clients acknowledge them as gaps.
-pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
+pub(super) fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
     let (first, last) = (batch.base_offset(), batch.last_offset());
     let producer = batch.header().producer_id;
     let is_aborted = batch.is_transactional()
@@ -364,7 +364,7 @@ pub fn found(batch: &RecordBatch, fetched: &Fetched) -> BatchRange {
 }
 
 /// The batches that contain at least one acquired record.
-pub fn with_any(mut batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<RecordBatch> {
+fn with_any(mut batches: Vec<RecordBatch>, acquired: &[Acquired]) -> Vec<RecordBatch> {
     batches.retain(|batch| count_acquired(acquired, batch.base_offset(), batch.last_offset()) > 0);
     batches
 }

@@ -160,10 +160,6 @@ impl KeptPartition {
             || StoredPosition::new(stored.start, stored.finished_count, &stored.batches) < confirmed
     }
 
-    pub fn has_stored(&self, change: u64) -> bool {
-        self.stored >= change
-    }
-
     /// Returns the spans (runs of records in the same state) with changes that the share coordinator has not confirmed.
     /// A span is returned whole even if only a part has changed. Finished ranges that were merged in memory are thus
     /// merged in the stored state too.

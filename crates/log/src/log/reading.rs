@@ -131,7 +131,11 @@ impl Log {
         at_least_one: bool,
     ) -> Result<ReadData, ReadError> {
         self.check_online()?;
-        self.read_even_offline(from, max_bytes, upto, at_least_one)
+        let mut reading = self.begin_read(from, max_bytes, upto, at_least_one)?;
+        if !reading.is_over && !self.read_cached(from, &mut reading) {
+            self.read_segments(&self.storage, from, &mut reading)?;
+        }
+        Ok(reading.data)
     }
 
     /// A non-blocking [`Log::read`]. On a page cache miss it returns no batches, only a [`ColdRead`] for the missing
@@ -167,28 +171,6 @@ impl Log {
             return Ok(Ok(reading.data));
         }
         self.storage.without_waiting(|storage| self.read_segments(storage, from, &mut reading).map(|()| reading.data))
-    }
-
-    /// Reads even if the log is offline. Use this only to check invariants, never to serve data.
-    ///
-    /// # Errors
-    /// As for [`Log::read`].
-    pub fn inspect(&self, from: Offset, max_bytes: usize) -> Result<ReadData, ReadError> {
-        self.read_even_offline(from, max_bytes, self.log_end_offset, true)
-    }
-
-    fn read_even_offline(
-        &self,
-        from: Offset,
-        max_bytes: usize,
-        upto: Offset,
-        at_least_one: bool,
-    ) -> Result<ReadData, ReadError> {
-        let mut reading = self.begin_read(from, max_bytes, upto, at_least_one)?;
-        if !reading.is_over && !self.read_cached(from, &mut reading) {
-            self.read_segments(&self.storage, from, &mut reading)?;
-        }
-        Ok(reading.data)
     }
 
     fn begin_read(

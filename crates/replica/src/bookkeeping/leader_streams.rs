@@ -52,10 +52,6 @@ impl LeaderStreams {
         Arc::clone(stream)
     }
 
-    pub fn get(&self, leader: BrokerId, index: usize) -> Option<Arc<FetchStream>> {
-        self.streams.lock().get(&(leader, index)).cloned()
-    }
-
     /// All streams, ordered by leader and fetcher index.
     pub fn all(&self) -> Vec<Arc<FetchStream>> {
         self.streams.lock().values().cloned().collect()

@@ -76,6 +76,7 @@ impl TurnSchedule {
     }
 
     /// Whether a journal rotation is due. If so, the schedule is reset and the caller must perform the rotation.
+    #[cfg(test)]
     pub fn take_due(&self, now: MonotonicTime) -> bool {
         self.state.lock().take_due(now)
     }

@@ -1,4 +1,4 @@
-//! The blocking threads, timers and connections that a repair uses. A simulation replaces them.
+//! The blocking threads, timers and connections that a repair uses. Unit tests replace them.
 
 use std::time::Duration;
 

@@ -20,7 +20,6 @@ use raftsman_types::{BrokerEpoch, TopicIdPartition, WallTime};
 
 use crate::background::drivers::Threads;
 use crate::partition::Partition;
-use crate::partition::core::Core;
 use crate::replicas::Replicas;
 use crate::requests::unavailable::ReplicaUnavailable;
 use crate::{
@@ -107,7 +106,8 @@ impl ReplicaManager {
         self.inner.partitions.ids()
     }
 
-    pub(crate) fn core(&self) -> &Arc<Core> {
+    #[cfg(test)]
+    pub(crate) fn core(&self) -> &Arc<crate::partition::core::Core> {
         &self.inner.core
     }
 

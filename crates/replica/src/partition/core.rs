@@ -370,11 +370,7 @@ impl HousekeepingQueue {
         }
     }
 
-    /// Whether there is work that cannot wait for the next tick.
-    pub fn is_urgent(&self) -> bool {
-        self.work.lock().is_urgent()
-    }
-
+    #[cfg(test)]
     pub fn take(&self) -> HousekeepingWork {
         self.work.lock().take()
     }
@@ -406,6 +402,7 @@ impl HousekeepingWork {
         no_ticks && no_checkpoints && !self.is_woken && !self.is_urgent()
     }
 
+    /// Whether there is work that cannot wait for the next tick.
     fn is_urgent(&self) -> bool {
         self.stop || !self.failed.is_empty()
     }

@@ -51,7 +51,7 @@ pub(crate) use self::cleaning::CompactionRun;
 use self::comparing::KnownBatches;
 pub use self::consumer_view::ConsumerView;
 use self::current_directory::ReplicaDirectory;
-pub use self::inspection::{LeaderInspection, ReplicaDescription, ReplicaInspection};
+pub use self::inspection::ReplicaDescription;
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 pub(crate) use self::problems::LogProblem;

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, TopicId, TopicIdPartition, Uuid, WallTime};
 
 use super::cluster::{AT, Cluster, await_condition, batch, idempotent_batch};
 use super::moving_directories::broker::{A, Broker, MAX_STEPS, create_topic};
-use crate::sim::Flush;
+use crate::tests::stepped::Flush;
 use crate::{Acks, AppendOrigin, Clock, RemoteConfig, SystemClock};
 
 const OTHER: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([8; 16])), partition: 0 };

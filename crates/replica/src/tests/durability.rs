@@ -26,7 +26,7 @@ fn written_topic() -> Broker {
 /// and the flushed offset.
 fn append(broker: &mut Broker, value: &str) -> (i64, i64) {
     broker.replicas.manager().append(AT, batch(&[value]), Acks::All, AppendOrigin::Client).unwrap();
-    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+    broker.replicas.begin_flush().into_iter().for_each(crate::tests::stepped::Flush::complete);
     let state = broker.replicas.manager().partition_state(AT).unwrap();
     (state.high_watermark, state.flushed_offset)
 }
@@ -47,7 +47,7 @@ fn a_written_topic_survives_a_power_loss_after_100_ms_even_if_housekeeping_is_bl
     broker.settle();
     append(&mut broker, "b");
     broker.clock.0.fetch_add(100, Ordering::Relaxed);
-    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+    broker.replicas.begin_flush().into_iter().for_each(crate::tests::stepped::Flush::complete);
     broker.restart(true);
     assert_eq!(broker.values(), ["a", "b"]);
 }
@@ -64,7 +64,7 @@ fn a_written_topic_is_still_flushed_after_moving_off_a_directory_that_then_fails
         broker.place() == Path::new("/b")
     });
     assert!(has_moved);
-    broker.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+    broker.replicas.begin_flush().into_iter().for_each(crate::tests::stepped::Flush::complete);
     let replicas = Arc::clone(&broker.replicas.manager().inner);
     replicas.directories.iter().find(|directory| directory.id == A).unwrap().fail(&replicas.core, &"a test");
     broker.settle();

@@ -31,6 +31,7 @@ mod running_directories;
 mod segment_flushes;
 mod set_aside;
 mod stale_metadata;
+mod stepped;
 mod suspended_deletion;
 mod throttled;
 mod tiering;

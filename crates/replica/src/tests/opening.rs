@@ -17,7 +17,7 @@ use raftsman_types::{
 };
 
 use crate::background::drivers::Threads;
-use crate::sim::ManualDrivers;
+use crate::tests::stepped::ManualDrivers;
 use crate::{
     BoxFuture, Clock, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult, OpenError, ReplicaConfig,
     ReplicaManager,
@@ -228,7 +228,7 @@ fn directories_are_opened_in_parallel_and_a_failed_one_does_not_affect_the_other
 }
 
 #[test]
-fn a_simulation_opens_its_directories_one_by_one_on_its_own_thread() {
+fn drivers_without_threads_open_the_directories_one_by_one() {
     let fs = MemoryFs::new();
     let files = four_directories(&fs);
     // Everything runs on this thread, even if the configuration allows more threads.

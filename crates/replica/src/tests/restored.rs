@@ -34,7 +34,7 @@ fn rejoin(old: &[(i32, &str)], new: &[(i32, &str)]) -> Vec<String> {
     write_alone(&mut cluster, 1, new);
     cluster.boot(2);
     await_condition("broker 2 is in sync", || cluster.controller.partition().isr.contains(&BrokerId(2)));
-    let chunks = cluster.manager(2).partition(AT).unwrap().inspect_log(0, 1 << 20).unwrap();
+    let chunks = cluster.manager(2).partition(AT).unwrap().stored_batches();
     let mut values = Vec::new();
     for batch in chunks.into_iter().flat_map(|chunk| split_batches(chunk, false)).map(Result::unwrap) {
         values

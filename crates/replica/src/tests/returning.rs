@@ -77,7 +77,7 @@ fn compact(cluster: &Cluster, brokers: &[i32]) {
 fn kept(cluster: &Cluster, id: i32) -> Vec<String> {
     let text = |bytes: &Bytes| String::from_utf8_lossy(bytes).into_owned();
     let mut kept = Vec::new();
-    for chunk in replica(cluster, id).inspect_log(0, 1 << 20).unwrap() {
+    for chunk in replica(cluster, id).stored_batches() {
         for batch in split_batches(chunk, false).map(Result::unwrap) {
             kept.extend(batch.records().map(Result::unwrap).map(|record| match (&record.key, &record.value) {
                 _ if batch.is_control() => "marker".to_owned(),
@@ -134,7 +134,7 @@ fn assign(cluster: &Cluster, brokers: &[i32]) {
 
 /// Restarts broker 2 with a new copy of broker 1's log, without the batches in `gap`, and elects it.
 fn lead_with_new_copy(cluster: &mut Cluster, gap: Range<Offset>) {
-    let stored = replica(cluster, 1).inspect_log(0, 1 << 20).unwrap().concat();
+    let stored = replica(cluster, 1).stored_batches().concat();
     let batches = split_batches(stored.into(), false).map(Result::unwrap);
     assert!(replica(cluster, 2).withdraw());
     replica(cluster, 2).with_open_log(|log| {
@@ -158,7 +158,7 @@ fn tombstones_and_markers_stay_until_every_replica_has_them() {
     }
     cluster.controller.elect(2, &[1, 2]);
     come_back(&mut cluster);
-    assert_eq!(replica(&cluster, 3).inspect().cuts, 0, "it continues its log");
+    assert_eq!(replica(&cluster, 3).cuts(), 0, "it continues its log");
     compact(&cluster, &[1, 2, 3]);
     for id in [1, 2, 3] {
         assert_eq!(kept(&cluster, id), ["committed=new"], "broker {id}");

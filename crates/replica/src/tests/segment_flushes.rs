@@ -4,7 +4,7 @@ use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
 use super::cluster::{AT, batch};
 use super::moving_directories::broker::{A, Broker, create_topic};
-use crate::sim::Flush;
+use crate::tests::stepped::Flush;
 use crate::{Acks, AppendOrigin};
 
 const BULK: TopicIdPartition = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: 0 };

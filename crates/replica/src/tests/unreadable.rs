@@ -16,7 +16,6 @@ use super::moving_directories::broker::{A, B, Broker, create_topic};
 use super::paused_disk::{boot, send, start};
 use crate::integrity::repair::unreadable::give_up_unreadable;
 use crate::integrity::repair::unreadable::reopen_unreadable;
-use crate::sim::RepairRequest;
 use crate::startup::resuming::reopen_paused;
 
 const META_PROPERTIES: &str = "/a/meta.properties";
@@ -55,8 +54,7 @@ fn retry(broker: &mut Broker) {
 /// Runs the repair task until it waits for a timer.
 fn run_repairs(broker: &mut Broker) {
     let mut requests = broker.replicas.poll_repair();
-    while let Some(request) = requests.pop() {
-        let RepairRequest::Blocking(work) = request else { panic!("there is no other broker") };
+    while let Some(work) = requests.pop() {
         work();
         requests.extend(broker.replicas.poll_repair());
     }

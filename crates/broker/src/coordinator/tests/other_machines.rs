@@ -9,19 +9,17 @@ use raftsman_replica::SystemClock;
 use super::errands::{Errands, Request};
 use super::*;
 use crate::coordinator::runtime::Runtime;
-use crate::coordinator::shell::Shell;
 
 /// Starts a runtime that leads the only partition of `M::TOPIC`. Every call to another broker returns 7.
 fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<FakeLog>) -> Arc<Runtime<M>> {
     let dial = |_: LeaderEpoch, name: Str| async move { (name, 7) }.boxed();
-    let shell = Shell::Running(Handle::current(), Arc::new(dial));
     let config = RuntimeConfig {
         broker_id: ME,
         response_timeout: Duration::from_secs(5),
         message_max_bytes: 1_000,
         budgets: Arc::default(),
     };
-    let runtime = Runtime::<M>::new(shell, log, (), config, Arc::new(SystemClock::start()));
+    let runtime = Runtime::<M>::new(Handle::current(), Arc::new(dial), log, (), config, Arc::new(SystemClock::start()));
     raftsman_env::task::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));
     let mut image = MetadataImage::default();
     let topic = MetadataRecord::CreateTopic { name: M::TOPIC.into(), topic_id: OFFSETS };

@@ -5,8 +5,8 @@ use raftsman_metadata::ConfigResource;
 use raftsman_replica::SystemClock;
 
 use super::*;
+use crate::coordinator::runtime::CallSender;
 use crate::coordinator::runtime::Runtime;
-use crate::coordinator::shell::Shell;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, is_readable, pruning};
 
 /// A log as Kafka writes it, for two share-partitions. Each has a snapshot and five updates, and each update
@@ -26,11 +26,11 @@ fn kafkas_log() -> Arc<FakeLog> {
 
 /// Starts a share coordinator that loads `log` as the only partition of `__share_group_state`.
 async fn lead(log: &Arc<FakeLog>, cleanup_policy: &str) -> Arc<Runtime<ShareState>> {
-    let shell = Shell::<ShareState>::Running(Handle::current(), Arc::new(|_, call| match call {}));
+    let dial: Arc<CallSender<ShareState>> = Arc::new(|_, call| match call {});
     let response_timeout = Duration::from_secs(60);
     let config =
         RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch, budgets: Arc::default() };
-    let runtime = Runtime::new(shell, log.clone(), (), config, Arc::new(SystemClock::start()));
+    let runtime = Runtime::new(Handle::current(), dial, log.clone(), (), config, Arc::new(SystemClock::start()));
     let resource = ConfigResource::topic(SHARE_STATE_TOPIC);
     let records = vec![
         MetadataRecord::CreateTopic { name: SHARE_STATE_TOPIC.into(), topic_id: OFFSETS },
@@ -55,7 +55,7 @@ async fn share_state_that_is_not_compacted_is_pruned_and_loses_nothing() {
     runtime.shutdown();
 
     let next = lead(&log, "delete").await;
-    let state = next.drivers()[0].inspect(|_, state| state.cloned()).unwrap();
+    let state = next.drivers()[0].inspect(|state| state.cloned()).unwrap();
     let batches: Vec<_> = state.values().map(|stored| stored.batches.as_slice()).collect();
     assert_eq!(batches, [[StateBatch { first: 1, last: 5, state: 2, deliveries: 1 }]; 2]);
     next.shutdown();

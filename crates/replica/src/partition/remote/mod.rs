@@ -14,7 +14,6 @@ mod repairing;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use raftsman_env::runtime::Handle;
 use raftsman_env::sync::Mutex;
 use raftsman_log::LogError;
 use raftsman_metadata::{MetadataImage, RemoteLog, RemoteLogUse};
@@ -24,7 +23,6 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 
 use self::backups::Backups;
 use self::cache::Cache;
-pub(crate) use self::commits::CommitBatch;
 use self::commits::CommitQueue;
 pub(super) use self::copying::CopierSlot;
 use super::{Availability, Partition, ReplicaState, Role};
@@ -274,11 +272,7 @@ impl ReplicaState {
     }
 }
 
-/// Runs `work` on a blocking thread, or inline in a simulation, which has no runtime. Returns its
-/// result, or `None` if the broker is stopping.
+/// Runs `work` on a blocking thread. Returns its result, or `None` if the broker is stopping.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    match Handle::try_current() {
-        Some(runtime) => runtime.spawn_blocking(work).await.ok(),
-        None => Some(work()),
-    }
+    raftsman_env::task::spawn_blocking(work).await.ok()
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raftsman_env::runtime::Handle;
 use raftsman_env::time::{sleep, timeout};
 use raftsman_log::AbortedTransaction;
 use raftsman_metadata::RemoteLog;
@@ -185,8 +184,7 @@ impl Partition {
             self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
             self.on_load_error(&address, &error)
         });
-        // Simulations skip `FAILURE_PAUSE`, because they have no tokio runtime.
-        if object.is_err() && Handle::try_current().is_some() {
+        if object.is_err() {
             sleep(FAILURE_PAUSE).await;
         }
         remote.cache.end_load((self.at, address), object, self.core.now());

@@ -14,7 +14,7 @@ use raftsman_types::{
 };
 
 use super::super::cluster::{AT, batch, ids, registration};
-use crate::sim::SteppedReplicas;
+use crate::tests::stepped::SteppedReplicas;
 use crate::{
     Acks, AppendOrigin, BoxFuture, Clock, ControllerLink, DeletionGuard, FetchRead, Isolation, IsrChange,
     IsrChangeFailure, IsrChangeResult, MoveReplicaError, ReplicaConfig,
@@ -156,7 +156,7 @@ impl Broker {
         self.clock.0.fetch_add(100, Ordering::Relaxed);
         self.replicas.run_housekeeping();
         for _ in 0..3 {
-            self.replicas.begin_flush().into_iter().for_each(crate::sim::Flush::complete);
+            self.replicas.begin_flush().into_iter().for_each(crate::tests::stepped::Flush::complete);
         }
         if self.writes_behind {
             self.replicas.write_behind();
