@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use raftsman_config::ServerConfig;
 use raftsman_controller::METADATA_DIRECTORIES;
-use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties};
+use raftsman_log::dir::{DirectoryError, LogDirectory, MetaProperties, create_durably};
 use raftsman_log::fs::{BoundedFs, FileSystem, IsolatedFs, RealFs, ZeroCopy};
 use raftsman_log::{LogError, OpenFiles};
 use raftsman_types::{BrokerId, DirectoryId, Uuid};
@@ -430,7 +430,7 @@ pub(crate) fn check_metadata_location(log_dirs: &[PathBuf], configured: &Path) -
 
 /// Atomically writes a file that `kafka-storage format` leaves for the first startup. Returns its path.
 pub(crate) fn write_format_file(directory: &Path, name: &str, mode: u32, lines: &[String]) -> io::Result<PathBuf> {
-    fs::create_dir_all(directory)?;
+    create_durably(&RealFs::new(), directory).map_err(io::Error::other)?;
     let path = directory.join(name);
     let temporary = path.with_extension("tmp");
     let mut file = File::options().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;

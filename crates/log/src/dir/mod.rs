@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod clean_shutdown;
+mod creation;
 mod for_kafka;
 mod generation;
 mod identity_copy;
@@ -16,6 +17,7 @@ mod syncing;
 
 pub use checkpoints::CheckpointEntry;
 pub use clean_shutdown::CleanShutdown;
+pub use creation::create_durably;
 pub use kept::KeptPartition;
 pub use meta_properties::{Handover, MetaProperties};
 pub use partitions::PartitionDirectory;
@@ -30,7 +32,6 @@ use std::sync::atomic::AtomicBool;
 
 use raftsman_env::sync::Mutex;
 
-use crate::atomic_file::parent;
 use crate::error::{IoContext, LogError, StorageError};
 use crate::fs::{FileLock, FileSystem, OpenMode, Volume};
 use crate::journal::Journal;
@@ -201,22 +202,4 @@ impl LogDirectory {
         }
         Ok(false)
     }
-}
-
-/// Creates a directory and its missing ancestors. A power loss could remove each of them until its parent is synced.
-fn create_durably(fs: &dyn FileSystem, path: &Path) -> Result<(), DirectoryError> {
-    let mut missing = Vec::new();
-    for directory in path.ancestors() {
-        if directory.as_os_str().is_empty() || fs.exists(directory).context("check", directory)? {
-            break;
-        }
-        missing.push(directory);
-    }
-    if !missing.is_empty() {
-        fs.create_directories(path).context("create", path)?;
-    }
-    for above in missing.into_iter().map(parent) {
-        fs.sync_directory(above).sync_context(above)?;
-    }
-    Ok(())
 }

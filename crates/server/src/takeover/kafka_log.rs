@@ -6,6 +6,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use raftsman_controller::METADATA_DIRECTORIES;
+use raftsman_log::dir::create_durably;
+use raftsman_log::fs::RealFs;
 use raftsman_takeover::kraft::{KafkaMetadata, LogReader, Position, ReadError, SegmentEnd};
 
 use super::TakeoverError;
@@ -90,7 +92,7 @@ fn read_file<T>(path: &Path, read: impl FnOnce(BufReader<File>) -> Result<T, Rea
 /// Replaces all of Kafka's files in the directory with a snapshot. The snapshot is written before the other files
 /// are deleted, and supersedes them from then on.
 pub(super) fn replace(directory: &Path, position: Position, snapshot: &[u8]) -> io::Result<()> {
-    fs::create_dir_all(directory)?;
+    create_durably(&RealFs::new(), directory).map_err(io::Error::other)?;
     let (target, temporary) = (directory.join(position.snapshot_name()), directory.join("returned.tmp"));
     let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
     file.write_all(snapshot)?;

@@ -133,7 +133,10 @@ impl Storage {
         cluster_id: Option<&str>,
     ) -> Result<Storage, OpenError> {
         let unusable = |reason| OpenError::of(path, reason);
-        std::fs::create_dir_all(path).map_err(unusable)?;
+        if !path.is_dir() {
+            std::fs::create_dir_all(path).map_err(unusable)?;
+            std::fs::File::open(path.join("..")).and_then(|parent| parent.sync_all()).map_err(unusable)?;
+        }
         // sled creates its files with default permissions, so access to the directory is restricted first.
         restrict_to_owner(path);
         let store: Arc<dyn MetaStore> = match substitute::<Arc<MemoryStore>>() {
