@@ -24,6 +24,11 @@ pub fn cut(from: Ipv4Addr, to: Ipv4Addr) {
     with_links(|it| it.cuts.insert((from, to)));
 }
 
+/// Ends a [`cut`].
+pub fn restore(from: Ipv4Addr, to: Ipv4Addr) {
+    with_links(|it| it.cuts.remove(&(from, to)));
+}
+
 /// Drops all packets between a host and the others, or stops doing so.
 pub fn set_isolated(host: Ipv4Addr, is_isolated: bool) {
     with_links(|it| if is_isolated { it.isolated.insert(host) } else { it.isolated.remove(&host) });

@@ -1,8 +1,10 @@
 //! What can go wrong. No combination of these faults may lose a record that was acknowledged with default settings.
 
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use raftsman_env::random::random_range;
+use raftsman_env::task::spawn_local;
 use raftsman_env::time::sleep;
 use raftsman_sim_env::{Process, choose, millis, network, one_in};
 
@@ -14,12 +16,16 @@ pub enum Fault {
     Kill,
     PowerCut,
     Pause,
+    /// The node runs only for a few milliseconds at a time, as under a CPU quota.
+    StarvedCpu,
     /// The node reaches nobody.
     Isolation,
     /// The node reaches clients, but no other node.
     Partition,
     /// Two nodes do not reach each other.
     CutLink,
+    /// The link between two nodes works only half of the time.
+    FlappingLink,
     /// The node sends to other nodes, but receives nothing from them.
     InboundCut,
     /// Other nodes cannot reach one of the node's listeners.
@@ -38,14 +44,16 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 17] = [
+    pub const ALL: [Fault; 19] = [
         Fault::Terminate,
         Fault::Kill,
         Fault::PowerCut,
         Fault::Pause,
+        Fault::StarvedCpu,
         Fault::Isolation,
         Fault::Partition,
         Fault::CutLink,
+        Fault::FlappingLink,
         Fault::InboundCut,
         Fault::BlockedPort,
         Fault::StalledLogDisk,
@@ -76,9 +84,11 @@ impl Cluster {
                 node.lose_power();
             }
             Fault::Pause => process.for_each(|process| process.set_paused(true)),
+            Fault::StarvedCpu => self.intermittent_faults.extend(process.map(starve).map(spawn_local)),
             Fault::Isolation => network::set_isolated(host, true),
             Fault::Partition => others.into_iter().for_each(cut_both),
             Fault::CutLink => cut_both(choose(&others)),
+            Fault::FlappingLink => self.intermittent_faults.push(spawn_local(flap(host, choose(&others)))),
             Fault::InboundCut => others.into_iter().for_each(|other| network::cut(other, host)),
             Fault::BlockedPort => {
                 let port =
@@ -103,6 +113,7 @@ impl Cluster {
     /// Ends all faults, and starts the nodes that are down.
     pub async fn repair(&mut self) {
         tracing::info!("repair");
+        self.intermittent_faults.drain(..).for_each(|task| task.abort());
         network::heal();
         for node in self.nodes.values() {
             node.disk.heal();
@@ -125,5 +136,23 @@ impl Cluster {
             sleep(millis(0..choose(&[100, 3000]))).await;
         }
         self.expect_recovery().await;
+    }
+}
+
+async fn starve(process: Process) {
+    let longest_pause = choose(&[100, 400]);
+    loop {
+        process.set_paused(true);
+        sleep(millis(longest_pause / 2..longest_pause)).await;
+        process.set_paused(false);
+        sleep(millis(2..10)).await;
+    }
+}
+
+async fn flap(one: Ipv4Addr, other: Ipv4Addr) {
+    for change in [network::cut, network::restore].into_iter().cycle() {
+        change(one, other);
+        change(other, one);
+        sleep(millis(500..2000)).await;
     }
 }

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod disk;
+mod invariants;
 mod node;
 pub mod object_store;
 pub mod replicas;
@@ -9,10 +10,13 @@ pub mod storage;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions, NewTopic};
+use raftsman_env::task::JoinHandle;
 use raftsman_env::time::sleep;
+use raftsman_metadata::MetadataImage;
 use raftsman_sim_env::{Process, choose, millis, uptime};
 
 pub use self::disk::Mount;
@@ -33,9 +37,10 @@ pub enum Layout {
 
 impl Layout {
     pub const THREE: Layout = Layout::Combined { nodes: 3, controllers: 3 };
+    pub const FIVE: Layout = Layout::Combined { nodes: 5, controllers: 5 };
 
     pub fn random() -> Layout {
-        let larger = Layout::Combined { nodes: choose(&[4, 5]), controllers: 3 };
+        let larger = choose(&[Layout::Combined { nodes: choose(&[4, 5]), controllers: 3 }, Layout::FIVE]);
         choose(&[Layout::THREE, Layout::THREE, larger, Layout::Dedicated { brokers: 3 }])
     }
 }
@@ -44,6 +49,8 @@ pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
     /// Settings that [`Cluster::create_topic`] gives each topic, unless the topic has its own value.
     pub topic_settings: Vec<(&'static str, &'static str)>,
+    /// The tasks of faults that come and go.
+    pub intermittent_faults: Vec<JoinHandle<()>>,
     clients: u8,
 }
 
@@ -63,7 +70,7 @@ impl Cluster {
             (id, Node::new(id, is_broker, is_controller, all))
         };
         let nodes = brokers.clone().chain(controllers.clone()).map(node).collect();
-        let mut cluster = Cluster { nodes, topic_settings: Vec::new(), clients: 0 };
+        let mut cluster = Cluster { nodes, topic_settings: Vec::new(), intermittent_faults: Vec::new(), clients: 0 };
         cluster.start_all().await;
         cluster.expect_recovery().await;
         assert!(!std::path::Path::new(LOG_DIRECTORY).exists(), "a node has used the real disk");
@@ -89,6 +96,12 @@ impl Cluster {
 
     pub fn brokers(&self) -> Vec<NodeId> {
         self.nodes.values().filter(|node| node.is_broker).map(|node| node.id).collect()
+    }
+
+    /// The newest metadata that any broker has had since its last start.
+    pub fn image(&self) -> Arc<MetadataImage> {
+        let images = self.nodes.values().filter_map(|node| Some(node.metadata.borrow().as_ref()?.borrow().clone()));
+        images.max_by_key(|image| image.version).unwrap()
     }
 
     pub fn bootstrap(&self) -> String {

@@ -15,6 +15,7 @@ use raftsman_tiering::Bucket;
 use tokio::sync::{oneshot, watch};
 
 use super::disk::Disk;
+use super::invariants::check_images;
 use super::object_store::ObjectStore;
 
 pub const BROKER_PORT: u16 = 9092;
@@ -145,6 +146,7 @@ fn run(
     let (config, _warnings) = ServerConfig::load(None, settings, std::iter::empty()).unwrap();
     let server = Server::start(config, None).map_err(|error| format!("the node does not start: {error}"))?;
     metadata.replace(server.watch_metadata());
+    server.watch_metadata().map(|images| Process::current().spawn(check_images(images)));
     let failed = async {
         if server.wait_ready().await.is_ok() {
             phase.send_replace(Phase::Ready);

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions, NewTopic};
+use raftsman_env::time::sleep;
 use raftsman_log::fs::FileSystem;
 use raftsman_sim_env::{choose, for_each_seed, millis, network, one_in, uptime};
 
-use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, NodeId, broker_address, host_of};
+use crate::cluster::{Cluster, LOG_DIRECTORY, Layout, NodeId, RECOVERY_LIMIT, broker_address, host_of};
 use crate::faults::Fault;
 use crate::workloads::{EmulatedClient, Library, Progress, Records, Role};
 
@@ -97,10 +98,33 @@ async fn one_fault(lasting: Lasting, layout: Layout, target: Target) {
     let later = progress.expect_for(millis(3500..6000), LATER_LIMIT).await;
     assert_eq!(change_metadata(&cluster, "late").await, epoch, "the controller elections do not end");
     tracing::info!("{lasting:?} at {target:?} of {layout:?} has caused stalls of {first:.1?} and {later:.1?}");
+    expect_few_elections(&cluster, 3);
 
     cluster.repair().await;
     progress.expect_within(limit).await;
     records.finish(&cluster).await;
+    expect_preferred_leaders(&cluster).await;
+}
+
+fn expect_few_elections(cluster: &Cluster, limit: i32) {
+    for partition in cluster.image().topic_by_name("orders").unwrap().partitions.values() {
+        assert!(partition.leader_epoch.0 <= limit, "the leader keeps changing: {partition:?}");
+    }
+}
+
+/// Waits until all demotions have ended, and each partition has its preferred leader.
+async fn expect_preferred_leaders(cluster: &Cluster) {
+    let started = uptime();
+    loop {
+        let image = cluster.image();
+        let mut partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
+        let displaced = partitions.find(|partition| partition.leader != partition.preferred_replica());
+        if displaced.is_none() && image.demotions.is_empty() {
+            return;
+        }
+        assert!(uptime() - started < RECOVERY_LIMIT, "{displaced:?} remains, with {:?}", image.demotions);
+        sleep(millis(200..300)).await;
+    }
 }
 
 /// Checks that some broker has a working controller. Returns the controller's epoch.
@@ -127,7 +151,7 @@ fn any_of(faults: &[Fault]) {
     for_each_seed(0..1, || {
         let target =
             if one_in(2) { Target::ActiveController } else { choose(&[Target::OtherBroker, Target::OtherNode]) };
-        one_fault(Lasting::Common(choose(faults)), choose(&[Layout::THREE, DEDICATED]), target)
+        one_fault(Lasting::Common(choose(faults)), choose(&[Layout::THREE, Layout::FIVE, DEDICATED]), target)
     });
 }
 
@@ -158,7 +182,8 @@ fn the_network_is_unreliable() {
 fn at_any_broker(lasting: Lasting) {
     let (active, other) = (Target::ActiveController, Target::OtherBroker);
     for_each_seed(0..1, || {
-        let (layout, target) = choose(&[(Layout::THREE, active), (Layout::THREE, other), (DEDICATED, other)]);
+        let combined = choose(&[Layout::THREE, Layout::FIVE]);
+        let (layout, target) = choose(&[(combined, active), (combined, other), (DEDICATED, other)]);
         one_fault(lasting, layout, target)
     });
 }
@@ -179,4 +204,48 @@ fn a_broker_is_unreachable() {
 #[ignore = "slow"]
 fn the_active_controller_loses_the_brokers() {
     for_each_seed(0..1, || one_fault(Lasting::CutFromBrokers, DEDICATED, Target::ActiveController));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_flapping_link_causes_few_elections() {
+    for_each_seed(0..1, async || {
+        let (mut cluster, progress) = (Cluster::start(Layout::random(), &[]).await, Progress::default());
+        let records = Records::start(&mut cluster, &progress, "orders", &[], REQUEST_TIMEOUT).await;
+        cluster.inject(Fault::FlappingLink, choose(&cluster.ids()));
+        progress.expect_for(Duration::from_secs(30), FIRST_LIMIT).await;
+        expect_few_elections(&cluster, 6);
+        cluster.repair().await;
+        records.finish(&cluster).await;
+        expect_preferred_leaders(&cluster).await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_nodes_are_demoted_one_at_a_time() {
+    for_each_seed(0..2, async || {
+        let (mut cluster, progress) = (Cluster::start(Layout::random(), &[]).await, Progress::default());
+        let records = Records::start(&mut cluster, &progress, "orders", &[], REQUEST_TIMEOUT).await;
+        progress.expect_within(LATER_LIMIT).await;
+        let first = choose(&cluster.brokers());
+        cluster.node(first).disk.files_speed.set_sync_time(Duration::from_millis(200)..Duration::from_millis(300));
+        let check_for = async |cluster: &Cluster, seconds| {
+            for _ in 0..seconds * 10 {
+                sleep(Duration::from_millis(100)).await;
+                let image = cluster.image();
+                assert!(image.demotions.len() <= 1, "several brokers are demoted: {:?}", image.demotions);
+                for partition in image.topic_by_name("orders").unwrap().partitions.values() {
+                    assert!(partition.isr.len() >= 2, "slowness has shrunk the ISR: {partition:?}");
+                }
+            }
+        };
+        check_for(&cluster, 8).await;
+        assert_eq!(Vec::from_iter(cluster.image().demotions.keys().map(|id| id.0)), [first]);
+        cluster.inject(choose(&[Fault::SlowDisk, Fault::StarvedCpu]), choose(&cluster.ids()));
+        check_for(&cluster, 10).await;
+        cluster.repair().await;
+        records.finish(&cluster).await;
+        expect_preferred_leaders(&cluster).await;
+    });
 }

@@ -67,9 +67,14 @@ impl Records {
         producer.await.unwrap();
         let mut reader = shared.consumer(cluster.admin()).await;
         let (mut log, started) = (Vec::new(), uptime());
-        while !reader.is_at_end().await.unwrap() || shared.consumed.borrow().len() < log.len() {
+        loop {
             assert!(uptime() - started < RECOVERY_LIMIT, "{} was not read to its end", shared.topic);
-            log.extend(reader.poll(Duration::from_millis(200)).await.unwrap().iter().map(found));
+            let is_fetched = reader.is_at_end().await.unwrap();
+            let records = reader.poll(Duration::from_millis(200)).await.unwrap();
+            if is_fetched && records.is_empty() && shared.consumed.borrow().len() >= log.len() {
+                break;
+            }
+            log.extend(records.iter().map(found));
         }
         log.sort();
         let history = shared.history.borrow();
