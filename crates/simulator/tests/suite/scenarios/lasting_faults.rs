@@ -86,6 +86,10 @@ async fn one_fault(lasting: Lasting, layout: Layout, target: Target) {
     progress.expect_for(millis(1500..2000), LATER_LIMIT).await;
 
     lasting.inject(&mut cluster, victim);
+    if lasting == Lasting::Common(Fault::StalledMetadataDisk) {
+        // Only a write reveals the fault.
+        change_metadata(&cluster, "first").await;
+    }
     let limit = if lasting.is_silent() { FIRST_LIMIT_IF_SILENT } else { FIRST_LIMIT };
     let first = progress.expect_for(limit + LATER_LIMIT, limit).await;
     let asked = uptime();

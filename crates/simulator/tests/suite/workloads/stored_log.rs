@@ -199,8 +199,11 @@ impl Shared {
             let offset = random_range(0..=partition.end() / 2);
             partition.deleted_below.set(offset.max(partition.deleted_below.get()));
             let deleted = client.delete_records(&[(partition.at.clone(), offset)].into()).await;
-            let low_watermark = deleted.into_values().next().unwrap().unwrap();
-            assert!(low_watermark >= offset, "{} starts at {low_watermark}, below {offset}", partition.at);
+            match deleted.into_values().next().unwrap() {
+                // As in Kafka, the request waits for every live replica, even one whose disk is full.
+                Err(ClientError::Server { code: ErrorCode::RequestTimedOut, .. }) => {}
+                start => assert!(start.unwrap() >= offset, "{} starts below {offset}", partition.at),
+            }
             sleep(millis(500..4000)).await;
         }
     }
