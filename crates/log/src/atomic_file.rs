@@ -24,21 +24,32 @@ pub(crate) fn write_atomically(fs: &dyn FileSystem, path: &Path, bytes: &[u8]) -
 /// Writes a temporary file and renames it into place. With `sync`, the content is synced before the rename. The
 /// directory is never synced, so a power failure may undo the rename.
 pub(crate) fn write_renamed(fs: &dyn FileSystem, path: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
+    let temporary = write_temporary(fs, path, bytes, sync)?;
+    fs.rename(&temporary, path).context("rename into place", path).inspect_err(|_| discard(fs, &temporary))
+}
+
+/// Writes the temporary file for `path`, and returns its path.
+pub(crate) fn write_temporary(
+    fs: &dyn FileSystem,
+    path: &Path,
+    bytes: &[u8],
+    sync: bool,
+) -> Result<PathBuf, StorageError> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(TEMPORARY_SUFFIX);
     let temporary = PathBuf::from(temporary);
-    let renamed = write_temporary(fs, &temporary, bytes, sync)
-        .and_then(|()| fs.rename(&temporary, path).context("rename into place", path));
-    if renamed.is_err()
-        && let Err(left) = remove_if_exists(fs, &temporary)
-    {
+    write_new(fs, &temporary, bytes, sync).inspect_err(|_| discard(fs, &temporary))?;
+    Ok(temporary)
+}
+
+fn discard(fs: &dyn FileSystem, temporary: &Path) {
+    if let Err(left) = remove_if_exists(fs, temporary) {
         // The error is only logged, because a leftover temporary file is never read. The removal just frees disk space.
         tracing::warn!(error = %left, "could not remove an incomplete temporary file");
     }
-    renamed
 }
 
-fn write_temporary(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
+fn write_new(fs: &dyn FileSystem, temporary: &Path, bytes: &[u8], sync: bool) -> Result<(), StorageError> {
     let file = fs.open(temporary, OpenMode::Truncate).context("create", temporary)?;
     file.write_all_at(bytes, 0).context("write", temporary)?;
     // Some file systems report a full disk only at the fsync. A failed fsync is normally fatal (`sync_context`), but

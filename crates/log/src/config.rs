@@ -57,6 +57,9 @@ pub struct LogConfig {
     /// The minimum size of an append whose file write is deferred to the next flush. Applies only if the log directory
     /// has no journal. This is not a Kafka setting; see [`crate::Log::defer_writes`].
     pub defer_from_bytes: usize,
+    /// How much may be appended between two recovery snapshots, which is about what crash recovery reads. This is not a
+    /// Kafka setting; see [`crate::Log::wants_recovery_snapshot`].
+    pub recovery_snapshot_bytes: u64,
 }
 
 impl Default for LogConfig {
@@ -85,6 +88,7 @@ impl Default for LogConfig {
             file_delete_delay_ms: 60_000,
             tail_cache_bytes: 1 << 20,
             defer_from_bytes: 16 << 10,
+            recovery_snapshot_bytes: 32 << 20,
         }
     }
 }

@@ -203,6 +203,11 @@ fn log_config(settings: &TopicConfig) -> LogConfig {
         max_compaction_lag_ms: settings.max_compaction_lag_ms,
         delete_retention_ms: settings.delete_retention_ms,
         file_delete_delay_ms: settings.file_delete_delay_ms,
+        // Only tests have smaller segments, through `internal.segment.bytes`, and they should get snapshots too.
+        recovery_snapshot_bytes: match settings.segment_bytes.max(1) as u64 {
+            tiny @ ..0x10_0000 => tiny / 4,
+            _ => LogConfig::default().recovery_snapshot_bytes,
+        },
         ..LogConfig::default()
     }
 }
@@ -302,8 +307,7 @@ mod tests {
                 max_compaction_lag_ms: 106_000,
                 delete_retention_ms: 101,
                 file_delete_delay_ms: 102,
-                tail_cache_bytes: LogConfig::default().tail_cache_bytes,
-                defer_from_bytes: LogConfig::default().defer_from_bytes,
+                ..LogConfig::default()
             },
             fetch_settings: FetchSettings { down_conversion: false },
             deletes_records: true,

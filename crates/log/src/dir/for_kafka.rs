@@ -13,7 +13,7 @@ use super::partitions::STRAY_SUFFIX;
 use super::{DirectoryError, LogDirectory, PartitionDirectory};
 use crate::atomic_file::{read_small, remove_if_exists, write_renamed};
 use crate::error::{IoContext, LogError};
-use crate::log::{base_offset_of, is_marker};
+use crate::log::{base_offset_of, is_ignored_by_kafka};
 use crate::producer::without_trailer;
 use crate::state_file::StateFile;
 use crate::{FlushTicket, Log, LogConfig, LogOpening, PreviousShutdown};
@@ -51,7 +51,7 @@ impl LogDirectory {
     /// Removes Raftsman's trailer from a replica's producer snapshots before Kafka gets the directory. Kafka's cleaner
     /// can leave offset gaps between segments, and does not rewrite the snapshots. If the trailer stayed, a later
     /// `raftsman takeover` would assume that Raftsman wrote the log, and mistake such a gap for a lost segment.
-    /// Also removes the markers of the log start offset and of flushes, which Kafka would not update.
+    /// Also removes the files that Kafka would not update.
     fn unseal_snapshots(&self, replica: &Path) -> Result<(), DirectoryError> {
         let entries = self.fs.list(replica).context("list", replica)?;
         for entry in entries.iter().filter(|entry| base_offset_of(&entry.name, ".snapshot").is_some()) {
@@ -60,8 +60,8 @@ impl LogDirectory {
                 write_renamed(&*self.fs, &path, &kafkas, true)?;
             }
         }
-        for marker in entries.iter().filter(|entry| is_marker(&entry.name)) {
-            remove_if_exists(&*self.fs, &replica.join(&marker.name))?;
+        for entry in entries.iter().filter(|entry| is_ignored_by_kafka(&entry.name)) {
+            remove_if_exists(&*self.fs, &replica.join(&entry.name))?;
         }
         Ok(self.fs.sync_directory(replica).sync_context(replica)?)
     }

@@ -71,6 +71,7 @@ pub struct DirectoryEntry {
     pub is_directory: bool,
     /// Size in bytes; 0 for directories.
     pub length: u64,
+    pub modified: WallTime,
     /// Set for a symbolic link. The other fields describe its target, if that exists.
     pub link: Option<Link>,
 }

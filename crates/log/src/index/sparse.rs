@@ -2,6 +2,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use bytes::{Buf, BufMut};
+
 use super::entry::IndexEntry;
 use crate::error::{IoContext, StorageError};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
@@ -41,6 +43,24 @@ impl<E: IndexEntry> SparseIndex<E> {
             None => None,
         };
         Ok((persisted == 0 || last.is_some()).then(|| SparseIndex { persisted, last, pending: Vec::new() }))
+    }
+
+    /// Creates the index whose file begins with `bytes`. New entries overwrite the rest of the file.
+    pub(crate) fn of_file(bytes: &[u8]) -> SparseIndex<E> {
+        let last = bytes.chunks_exact(E::BYTES).next_back().map(E::decode);
+        SparseIndex { persisted: (bytes.len() / E::BYTES) as u32, last, pending: Vec::new() }
+    }
+
+    /// Encodes what [`SparseIndex::load`] would read. No entry may be pending.
+    pub(crate) fn encode_summary(&self, out: &mut Vec<u8>) {
+        out.put_u32(self.persisted);
+        self.last.iter().for_each(|last| last.encode(out));
+    }
+
+    pub(crate) fn decode_summary(bytes: &mut &[u8]) -> Option<SparseIndex<E>> {
+        let persisted = bytes.try_get_u32().ok()?;
+        let last = if persisted > 0 { Some(E::decode(bytes.split_off(..E::BYTES)?)) } else { None };
+        Some(SparseIndex { persisted, last, pending: Vec::new() })
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -2,6 +2,7 @@ use std::io::{self, ErrorKind};
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 
+use bytes::{Buf, BufMut};
 use raftsman_records::crc32c;
 use raftsman_types::{Offset, ProducerId};
 
@@ -125,6 +126,37 @@ impl TransactionIndex {
         let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { return Ok(Some(TransactionIndex::default())) };
         let entries = parse_transaction_index(&bytes, base_offset);
         Ok(entries.map(TransactionIndex::written))
+    }
+
+    /// Reads the entries at the beginning of an index file that `seal` covers. Returns `None` if they do not match it.
+    pub(crate) fn read_sealed(
+        storage: &LogStorage,
+        base_offset: Offset,
+        seal: TransactionSeal,
+    ) -> Result<Option<Vec<AbortedTransaction>>, StorageError> {
+        let bytes = read_rebuildable(&*storage.fs, &TransactionIndex::path(storage, base_offset))?.unwrap_or_default();
+        let sealed = bytes.get(..seal.length as usize).filter(|sealed| TransactionSeal::of(sealed) == seal);
+        Ok(sealed.and_then(|sealed| parse_transaction_index(sealed, base_offset)))
+    }
+
+    /// Encodes the checksums against which reads verify the file. No entry may be pending.
+    pub(crate) fn encode_summary(&self, out: &mut Vec<u8>) {
+        out.put_u32(self.persisted as u32);
+        for block in &self.blocks {
+            out.put_i64(block.last_offset);
+            out.put_u32(block.checksum);
+        }
+    }
+
+    pub(crate) fn decode_summary(bytes: &mut &[u8]) -> Option<TransactionIndex> {
+        let persisted = bytes.try_get_u32().ok()? as usize;
+        let block = |_| Some(Block { last_offset: bytes.try_get_i64().ok()?, checksum: bytes.try_get_u32().ok()? });
+        let blocks = (0..persisted.div_ceil(BLOCK_ENTRIES)).map(block).collect::<Option<_>>()?;
+        Some(TransactionIndex { persisted, blocks, pending: Vec::new() })
+    }
+
+    pub(crate) fn written_bytes(&self) -> u64 {
+        (self.persisted * ENTRY_BYTES) as u64
     }
 
     /// Creates an index whose entries are already in its file.

@@ -244,6 +244,12 @@ impl Journal {
         self.queue.lock().is_crowded()
     }
 
+    /// Returns the used fraction of the active file.
+    pub fn fill(&self) -> f64 {
+        let queue = self.queue.lock();
+        queue.position as f64 / queue.capacity.max(1) as f64
+    }
+
     /// Returns how many logs have entries in the active file.
     pub fn active_logs(&self) -> usize {
         self.queue.lock().current.len()

@@ -275,6 +275,7 @@ impl Log {
         }
         assert!(next_offset > self.log_end_offset, "an append must move the log's end forward");
         self.log_end_offset = next_offset;
+        self.snapshot_progress.appended_bytes += bytes.len() as u64;
         self.tail.push(first_offset, next_offset, bytes.clone(), self.config.tail_cache_bytes);
         Ok(AppendInfo {
             first_offset,

@@ -9,6 +9,7 @@ use crate::compaction::{
     SegmentFacts, SourceSegment,
 };
 use crate::error::{IoContext, LogError, StorageError};
+use crate::fs::DirectoryEntry;
 use crate::index::AbortedTransaction;
 use crate::segment::Segment;
 
@@ -267,6 +268,12 @@ impl Log {
         self.side_files.on_names_changed();
         let due = WallTime(now.0.saturating_add(self.config.file_delete_delay_ms.max(0)));
         self.deleted.push(DeletedFiles { paths, due });
+    }
+
+    /// Schedules the removal of `.deleted` files that an earlier process has left.
+    pub(super) fn resume_deletions<'a>(&mut self, files: impl Iterator<Item = &'a DirectoryEntry>, now: WallTime) {
+        let paths = files.map(|file| vec![self.storage.directory.join(&file.name)]);
+        self.deleted.extend(paths.map(|paths| DeletedFiles { paths, due: now }));
     }
 
     /// Returns whether files of deleted segments wait for their removal.

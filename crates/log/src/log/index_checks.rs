@@ -30,16 +30,20 @@ impl Log {
     pub(super) fn check_transaction_indexes(&mut self) -> Result<(), StorageError> {
         self.undecided.clear();
         // Whether Kafka wrote the next snapshot. Kafka stores no checksums, and its older segments may lack snapshots.
-        let mut is_kafkas = false;
+        let mut is_kafkas = Some(false);
         for i in (0..self.segments.len()).rev() {
             let segment = &self.segments[i];
             let is_current = segment.transactions.pending() > 0 || segment.size == 0;
             if segment.needs_transaction_index || (is_current && !segment.is_incomplete) {
                 continue;
             }
-            let end = self.end_of_segment(i);
-            let snapshot = read_snapshot(&self.storage, end)?;
-            is_kafkas = snapshot.as_ref().map_or(is_kafkas, |snapshot| snapshot.seal.is_none());
+            if segment.is_summarized && !segment.is_known_corrupt() {
+                is_kafkas = None;
+                continue;
+            }
+            let snapshot = read_snapshot(&self.storage, self.end_of_segment(i))?;
+            let known = snapshot.as_ref().map(|snapshot| snapshot.seal.is_none()).or(is_kafkas);
+            let is_kafkas = *is_kafkas.insert(known.map_or_else(|| self.is_next_snapshot_kafkas(i), Ok)?);
             let is_trusted = match snapshot.and_then(|snapshot| snapshot.seal) {
                 Some(seal) => match self.is_sealed_by(segment, seal) {
                     // The index matches its seal, and unreadable or missing batches cannot contradict it.
@@ -58,6 +62,12 @@ impl Log {
             }
         }
         Ok(())
+    }
+
+    fn is_next_snapshot_kafkas(&self, i: usize) -> Result<bool, StorageError> {
+        let read = |later| read_snapshot(&self.storage, self.end_of_segment(later)).transpose();
+        let next = (i + 1..self.segments.len()).find_map(read).transpose()?;
+        Ok(next.is_some_and(|snapshot| snapshot.seal.is_none()))
     }
 
     /// Marks the active segment's index for a rebuild if the snapshot that a clean shutdown writes is missing.
@@ -120,7 +130,7 @@ impl Log {
     }
 
     /// Marks an index for a rebuild. If the batches are corrupt, the index is kept until they are repaired.
-    fn distrust_transaction_index(&mut self, i: usize) -> Result<(), StorageError> {
+    pub(super) fn distrust_transaction_index(&mut self, i: usize) -> Result<(), StorageError> {
         let (end, is_sealed) = (self.end_of_segment(i), i + 1 < self.segments.len());
         let segment = &mut self.segments[i];
         match segment.check_batches(&self.storage, end) {

@@ -22,16 +22,19 @@ mod producer_wait;
 mod reading;
 mod rebuilding;
 mod recovery;
+mod recovery_snapshot;
 mod relocation;
 mod repairing;
 mod replaced_segments;
 mod retention;
 mod rewriting;
 mod scrubbing;
+mod segment_scan;
 mod sequence_restart;
 mod side_files;
 mod start_marker;
 mod stored_batches;
+mod summaries;
 mod swap_recovery;
 mod timestamps;
 mod transactions;
@@ -39,7 +42,7 @@ mod truncation;
 
 pub(crate) use conversion::CONVERSION_RESERVE_BYTES;
 pub(crate) use partition_files::{
-    base_offset_of, corruption_mark_path, is_marker, is_replica_file, read_topic_id, segments_among,
+    base_offset_of, corruption_mark_path, is_ignored_by_kafka, is_replica_file, read_topic_id, segments_among,
 };
 pub(crate) use start_marker::restore_topic_id;
 
@@ -49,6 +52,7 @@ pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use producer_wait::ProducerWait;
 pub use reading::{ReadData, Transfer};
 pub use recovery::Recovery;
+pub use recovery_snapshot::SnapshotDraft;
 pub use retention::{DeletedSegments, RetentionHold, SEGMENTS_PER_STEP, SegmentSpan};
 pub use scrubbing::{ScrubVerdict, SegmentScrub};
 pub use timestamps::{LargestTimestamp, SegmentScan, SegmentTime, TimestampLookup};
@@ -58,6 +62,7 @@ use std::sync::Arc;
 
 use raftsman_types::{LeaderEpoch, Offset, TopicId, TopicIdPartition, WallTime};
 
+use self::recovery_snapshot::SnapshotProgress;
 use self::side_files::SideFiles;
 use crate::compaction::HarmlessGaps;
 use crate::config::LogConfig;
@@ -95,6 +100,9 @@ pub struct Log {
     /// compactions in progress.
     generation: u64,
     side_files: SideFiles,
+    snapshot_progress: SnapshotProgress,
+    /// How many segments could not be summarized at the last attempt.
+    failed_summaries: usize,
     epochs: EpochCache,
     producers: ProducerState,
     undecided: Vec<index_checks::UndecidedTransaction>,

@@ -10,8 +10,10 @@ use super::epoch_recovery::restore_epochs;
 use super::inspection::read_evidence;
 use super::partition_files::{Caps, base_offset_of, is_replica_file, read_caps, read_topic_id, snapshots_among};
 use super::recovery::{Keeping, LoadedSegments, Recovery, SegmentLoader};
+use super::recovery_snapshot::RecoverySnapshot;
 use super::rewriting::rewrite_rolled_files;
 use super::side_files::{Change, SideFiles};
+use super::summaries::Summaries;
 use super::swap_recovery::finish_swaps;
 use super::{Log, TailCache};
 use crate::atomic_file::{TEMPORARY_SUFFIX, remove_if_exists};
@@ -188,7 +190,11 @@ impl Log {
         let topic_id = check_topic_id(&storage, stored_id, topic_id)?;
         let stored_epochs = EpochFile::new(&storage.directory).read(&*storage.fs)?;
         let is_clean = shutdown == PreviousShutdown::Clean;
-        let known = Evidence { is_clean, checkpoint, has_topic_id: stored_id.is_some(), ..Evidence::default() };
+        let is_corrupt = keeping.corrupt_segments || keeping.masked.is_some();
+        let snapshot = RecoverySnapshot::open(&storage, &entries, caps, is_corrupt)?;
+        let prefix = snapshot.as_ref().map(|snapshot| snapshot.prefix);
+        let (has_topic_id, recovery_snapshot) = (stored_id.is_some(), prefix.map(|prefix| prefix.end));
+        let known = Evidence { is_clean, checkpoint, has_topic_id, recovery_snapshot, ..Evidence::default() };
         let evidence = read_evidence(&storage, &entries, topic_id, stored_epochs.as_ref(), known)?;
         match judge(&evidence, None) {
             Verdict::Rebuild(Rebuild::Log) => {
@@ -223,6 +229,8 @@ impl Log {
             checkpointed: checkpoint.recovery_point.unwrap_or(0),
             flushed_end: evidence.flushed_end(),
             evidence: &evidence,
+            snapshot: snapshot.as_ref(),
+            summaries: &Summaries::read(&storage, &entries)?,
             now,
             epochs: stored_epochs.as_ref(),
             checked,
@@ -230,6 +238,11 @@ impl Log {
         };
         let mut loaded = loader.load(&files)?;
         loaded.recovery.converted_segments = converted;
+        if recovery_snapshot > Some(loaded.log_end_offset) {
+            // The disk has lost synced batches that no checkpoint had covered yet.
+            side_files.remove_recovery_snapshot(&storage)?;
+            side_files.sync_directory(&storage)?;
+        }
         let has_none = loaded.segments.is_empty();
         if has_none {
             // A crash interrupted `Log::reset_to` after it removed all segments. Cap the now stale checkpoints at 0.
@@ -242,12 +255,14 @@ impl Log {
         }
         let recovery = loaded.recovery;
         let was_scanned = loaded.scanned_from.is_some();
+        let prefix = prefix.filter(|_| loaded.is_resumed || !was_scanned);
         let log = Log::of_segments(storage, side_files, loaded, stored_epochs, recovery_point, shutdown, now)?;
         let mut log = Log { topic_id, config, ..log };
         // The checkpointed high watermark may be that of an earlier partition of the same name, so apply the cap to it.
         let cap = if has_none { Some(0) } else { checkpoint.cap };
         log.on_high_watermark_updated(high_watermark.min(cap.unwrap_or(Offset::MAX)));
         log.stored_progress = evidence.compaction_progress.intact().unwrap_or(0);
+        log.count_bytes_after(prefix);
         log.restore_corruption_marks(&entries)?;
         if !was_scanned {
             log.check_index_of_closed_log()?;
@@ -259,6 +274,7 @@ impl Log {
         log.storage.fs = fs;
         log.rewrite_batches(evidence.synced_end())?;
         log.restore_start(&entries, &evidence, now)?;
+        log.resume_deletions(entries.iter().filter(|entry| is_large_deleted_segment(entry)), now);
         Ok((log, recovery))
     }
 
@@ -334,6 +350,8 @@ impl Log {
             last_flush: now,
             generation: 0,
             side_files,
+            snapshot_progress: Default::default(),
+            failed_summaries: 0,
             epochs: EpochCache::default(),
             producers: crate::producer::ProducerState::default(),
             undecided: Vec::new(),
@@ -400,11 +418,16 @@ fn remove_leftovers(
         let index_of = [".index", ".timeindex", ".txnindex"].iter().find_map(|suffix| base_offset_of(name, suffix));
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));
-        if (orphan || left_over) && is_replica_file(entry) {
+        if (orphan || left_over) && is_replica_file(entry) && !is_large_deleted_segment(entry) {
             remove_if_exists(&*storage.fs, &storage.directory.join(name))?;
         }
     }
     Ok(segments)
+}
+
+/// Removing a file of 1 GiB can take a second, so opening leaves large files to [`Log::take_due_deletions`].
+fn is_large_deleted_segment(entry: &DirectoryEntry) -> bool {
+    entry.length > 1 << 19 && base_offset_of(&entry.name, ".log.deleted").is_some()
 }
 
 /// Checks the symbolic links among a log's files. Fails on a dangling link, which recovery would mistake for a corrupt

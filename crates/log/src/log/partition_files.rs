@@ -20,6 +20,7 @@ use crate::error::{IoContext, LogError, StorageError};
 use crate::flush_marker::FLUSHED_PREFIX;
 use crate::fs::{DirectoryEntry, FileSystem};
 use crate::producer::{ProducerSnapshot, decode_snapshot};
+use crate::state_file::StateFile;
 use crate::storage::LogStorage;
 
 /// The file that overrides a log's stale checkpoint entries after it is created or truncated; see [`Caps`].
@@ -117,13 +118,14 @@ pub(crate) fn is_replica_file(entry: &DirectoryEntry) -> bool {
     let suffixes = [".log", ".index", ".timeindex", ".txnindex", SNAPSHOT_SUFFIX, CORRUPT_SUFFIX];
     !entry.is_directory
         && ([TOPIC_ID_NAME, EPOCH_FILE_NAME, PROGRESS_NAME, CAP_NAME].contains(&name)
-            || is_marker(name)
+            || is_ignored_by_kafka(name)
             || suffixes.iter().any(|suffix| base_offset_of(name, suffix).is_some()))
 }
 
-/// Returns whether a file records the log start offset or a flushed offset in its name.
-pub(crate) fn is_marker(name: &str) -> bool {
+/// Returns whether a file describes the segments, and would become outdated if Kafka changed them.
+pub(crate) fn is_ignored_by_kafka(name: &str) -> bool {
     [START_PREFIX, FLUSHED_PREFIX].iter().any(|prefix| name.starts_with(prefix))
+        || [StateFile::RECOVERY_SNAPSHOT.name(), StateFile::SEGMENT_SUMMARIES.name()].contains(&name)
 }
 
 pub(crate) fn corruption_mark_path(storage: &LogStorage, base_offset: Offset) -> PathBuf {

@@ -5,20 +5,20 @@ use raftsman_records::BATCH_HEADER_BYTES;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::epoch_comparison::{EpochComparison, agrees_at};
+use super::recovery_snapshot::RecoverySnapshot;
 use super::replaced_segments::replaced_by;
+use super::segment_scan::SegmentScan;
+use super::summaries::Summaries;
 use crate::config::LogConfig;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, LogError, ReadError, StorageError};
 use crate::fs::{MaskedFs, OpenMode};
 use crate::index::TransactionIndex;
 use crate::repair::{keep_truncated, written_end};
-use crate::scanner::{BatchScanner, CheckDepth, KnownBounds, WalkEnd};
+use crate::scanner::{BatchScanner, KnownBounds, WalkEnd};
 use crate::segment::Segment;
 use crate::storage::LogStorage;
 use crate::verdict::{BatchesEnd, Evidence, Verdict, judge};
-
-/// Recovery reports its progress each time it has checked this many bytes.
-const PROGRESS_BYTES: u64 = 1 << 20;
 
 /// Statistics of the log recovery that ran when a log was opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -49,6 +49,8 @@ pub(super) struct SegmentLoader<'a> {
     /// Recovery never truncates below this offset. It exceeds `recovery_point` if the checkpoint is missing or stale.
     pub(super) flushed_end: Offset,
     pub(super) evidence: &'a Evidence,
+    pub(super) snapshot: Option<&'a RecoverySnapshot>,
+    pub(super) summaries: &'a Summaries<'a>,
     pub(super) now: WallTime,
     /// A progress callback, which receives the number of bytes checked since its last call.
     pub(super) checked: &'a dyn Fn(u64),
@@ -74,24 +76,14 @@ pub(super) struct Keeping<'a> {
     pub(super) masked: Option<&'a MaskedFs>,
 }
 
-/// The result of reading a segment batch by batch.
-struct SegmentScan {
-    segment: Segment,
-    end: WalkEnd,
-    next_offset: Offset,
-    epochs: Vec<(LeaderEpoch, Offset)>,
-    /// The comparison of batch epochs with `leader-epoch-checkpoint`, for this and all earlier scanned segments.
-    epoch_comparison: EpochComparison,
-    is_transactional: bool,
-    has_producers: bool,
-}
-
 #[derive(Debug, Default)]
 pub(super) struct LoadedSegments {
     pub(super) segments: Vec<Segment>,
     pub(super) log_end_offset: Offset,
-    /// Base offset of the first segment that was scanned batch by batch.
+    /// The offset from which the log was scanned batch by batch.
     pub(super) scanned_from: Option<Offset>,
+    /// Whether that scan began at the recovery snapshot.
+    pub(super) is_resumed: bool,
     /// Leader epochs of the scanned batches and the offset where each begins.
     pub(super) epochs: Vec<(LeaderEpoch, Offset)>,
     /// The comparison of the scanned batches with `leader-epoch-checkpoint`.
@@ -186,8 +178,13 @@ impl SegmentLoader<'_> {
         next_base: Option<Offset>,
     ) -> Result<bool, LogError> {
         let interval = self.config.index_interval_bytes;
-        let flushed = next_base.is_some_and(|next| next <= self.recovery_point);
-        if (self.clean_shutdown || flushed) && loaded.scanned_from.is_none() {
+        if (self.clean_shutdown || self.is_flushed(next_base)) && loaded.scanned_from.is_none() {
+            if let Some((next_base, epochs)) = next_base.zip(self.epochs)
+                && let Some(segment) = self.summaries.segment(self.storage, base_offset..next_base, epochs, self.now)
+            {
+                self.keep_trusted(loaded, segment, next_base, true)?;
+                return Ok(true);
+            }
             let known = self.known_bounds(loaded, base_offset, next_base)?;
             let (segment, end, next_offset) =
                 Segment::load(self.storage, base_offset, length, known, interval, self.now)?;
@@ -201,7 +198,12 @@ impl SegmentLoader<'_> {
         self.check_segment(loaded, base_offset, length, next_base)
     }
 
-    fn known_bounds(
+    /// Whether the segment before `next_base` is known to be synced completely.
+    pub(super) fn is_flushed(&self, next_base: Option<Offset>) -> bool {
+        next_base.is_some_and(|next| next <= self.recovery_point || Some(next) <= self.evidence.recovery_snapshot)
+    }
+
+    pub(super) fn known_bounds(
         &self,
         loaded: &LoadedSegments,
         base_offset: Offset,
@@ -213,6 +215,7 @@ impl SegmentLoader<'_> {
             end_is_certain: next_base.is_some(),
             next_epoch: None,
             epochs: match (self.epochs, loaded.segments.last()) {
+                (epochs, Some(last)) if last.is_summarized => epochs,
                 // Do not trust `leader-epoch-checkpoint` if the previous segment's last batch already contradicts it.
                 (Some(epochs), Some(last)) if !agrees_at(self.storage, epochs, last, base_offset - 1)? => None,
                 // If that batch is lost, nothing shows whether the file is current.
@@ -247,21 +250,24 @@ impl SegmentLoader<'_> {
     ) -> Result<bool, LogError> {
         let SegmentScan {
             mut segment,
+            start,
             end: WalkEnd { position, problem },
             next_offset,
             epochs,
             epoch_comparison,
             is_transactional,
             has_producers,
+            ..
         } = self.scan(loaded, base_offset, length, next_base)?;
+        let first_scanned = epochs.first().filter(|_| start > 0).map_or(base_offset, |(_, offset)| *offset);
         loaded.epoch_comparison = epoch_comparison;
         for (epoch, offset) in epochs {
             if loaded.epochs.last().is_none_or(|(last, _)| *last != epoch) {
                 loaded.epochs.push((epoch, offset));
             }
         }
-        loaded.scanned_from.get_or_insert(base_offset);
-        loaded.recovery.scanned_bytes += position;
+        loaded.scanned_from.get_or_insert(first_scanned);
+        loaded.recovery.scanned_bytes += position - start;
         loaded.recovery.rebuilt_indexes += 1;
         loaded.log_end_offset = next_offset;
         // If the next segment begins right after this segment's last valid batch, no record is missing. Invalid bytes
@@ -287,21 +293,40 @@ impl SegmentLoader<'_> {
             segment.truncate_invalid_tail(self.storage, position)?;
             loaded.recovery.truncated_bytes += length - position;
         }
-        if whole && next_base.is_some() {
+        segment.is_without_producers = !has_producers && segment.resumed_at.is_none();
+        self.keep_scanned(loaded, segment, next_base.filter(|_| whole), is_transactional)?;
+        Ok(whole)
+    }
+
+    /// Keeps a scanned segment, which is sealed if it has a `next_base`.
+    fn keep_scanned(
+        &self,
+        loaded: &mut LoadedSegments,
+        mut segment: Segment,
+        next_base: Option<Offset>,
+        is_transactional: bool,
+    ) -> Result<(), StorageError> {
+        // The replay of the producers completes and writes the aborted transactions.
+        let aborted = std::mem::take(&mut segment.transactions);
+        if next_base.is_some() {
             segment.seal(self.storage, false)?;
             loaded.side_files.extend(segment.index_paths(self.storage));
         }
-        // The next recovery may not scan a flushed segment again.
-        match whole && is_transactional && next_base.is_some_and(|next| next <= self.recovery_point) {
-            true => segment.invalidate_transaction_index(self.storage)?,
-            false => segment.discard_transaction_index(self.storage)?,
+        if segment.resumed_at.is_some() {
+            segment.transactions = aborted;
+            loaded.is_resumed = true;
+        } else {
+            // The next recovery may not scan a flushed segment again.
+            match is_transactional && self.is_flushed(next_base) {
+                true => segment.invalidate_transaction_index(self.storage)?,
+                false => segment.discard_transaction_index(self.storage)?,
+            }
+            segment.needs_transaction_index = is_transactional;
         }
-        segment.needs_transaction_index = is_transactional;
-        segment.is_without_producers = !has_producers;
         segment.synced_size = 0;
         segment.close_file();
         loaded.segments.push(segment);
-        Ok(whole)
+        Ok(())
     }
 
     /// Decides whether recovery may truncate the log at the invalid batch at `offset`. Returns `None` if truncating is
@@ -320,69 +345,6 @@ impl SegmentLoader<'_> {
             return Ok(None);
         }
         written_end(&*self.storage.fs, path, position, offset, next_base.is_some())
-    }
-
-    /// Verifies a segment's batches and rebuilds its indexes. A later batch can reveal that an already accepted batch
-    /// is corrupt. The scan is then repeated up to the corrupt batch, so that the result excludes it.
-    fn scan(
-        &self,
-        loaded: &LoadedSegments,
-        base_offset: Offset,
-        length: u64,
-        next_base: Option<Offset>,
-    ) -> Result<SegmentScan, StorageError> {
-        let next_epoch = next_base.map(|next| Segment::first_epoch(self.storage, next)).transpose()?.flatten();
-        let known = KnownBounds { next_epoch, ..self.known_bounds(loaded, base_offset, next_base)? };
-        let interval = self.config.index_interval_bytes;
-        let mut upto = length;
-        let mut first_problem = None;
-        loop {
-            let mut epochs: Vec<(LeaderEpoch, Offset)> = Vec::new();
-            let mut epoch_comparison = loaded.epoch_comparison.clone();
-            let mut is_transactional = false;
-            let mut has_producers = false;
-            let mut passed = 0;
-            let mut reported = 0;
-            let mut expected = base_offset;
-            let unread = Segment::unread(self.storage, base_offset, upto, self.now);
-            let (segment, end, next_offset) =
-                unread.rebuild(self.storage, known, CheckDepth::Crc, interval, |header| {
-                    let epoch = header.partition_leader_epoch;
-                    is_transactional |= header.is_transactional();
-                    has_producers |= header.has_producer_id();
-                    if let Some(stored) = self.epochs {
-                        epoch_comparison
-                            .note(stored, header, || (Segment::log_path(self.storage, base_offset), passed));
-                    }
-                    passed += header.size_in_bytes() as u64;
-                    if passed - reported >= PROGRESS_BYTES {
-                        (self.checked)(passed - std::mem::replace(&mut reported, passed));
-                    }
-                    if epochs.last().is_none_or(|(last, _)| *last != epoch) {
-                        // A new leader epoch begins. Record it as starting where the previous batch ended, not at this
-                        // batch, because compaction may have removed the epoch's first batches.
-                        epochs.push((epoch, if epochs.is_empty() { header.base_offset } else { expected }));
-                    }
-                    expected = header.next_offset();
-                })?;
-            (self.checked)(passed - reported);
-            let WalkEnd { position, problem } = end;
-            let problem = first_problem.take().or(problem);
-            if passed <= position {
-                let end = WalkEnd { position, problem };
-                return Ok(SegmentScan {
-                    segment,
-                    end,
-                    next_offset,
-                    epochs,
-                    epoch_comparison,
-                    is_transactional,
-                    has_producers,
-                });
-            }
-            upto = position;
-            first_problem = problem;
-        }
     }
 
     /// Removes the segments in `overlapping`. Each of them begins inside an earlier segment, and is not needed because

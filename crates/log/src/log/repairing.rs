@@ -158,6 +158,8 @@ impl Log {
             let mut later = list_snapshots(&storage)?.into_iter().filter(|offset| *offset > active_base);
             later.try_for_each(|offset| remove_snapshot(&storage, offset))?;
         }
+        self.side_files.remove_recovery_snapshot(&storage)?;
+        self.count_bytes_after(None);
         let old = &mut self.segments[index];
         // Remove what is derived from the batches first, so that after a crash it is rebuilt for whichever segment files
         // are in place.

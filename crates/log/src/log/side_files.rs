@@ -22,7 +22,7 @@ use crate::error::{IoContext, StorageError};
 use crate::flush::{TicketEpochs, TicketSideFiles};
 use crate::flush_marker::FlushMarker;
 use crate::fs::{DirectoryEntry, OpenMode};
-use crate::state_file::StoredState;
+use crate::state_file::{StateFile, StoredState};
 use crate::storage::LogStorage;
 use crate::verdict::Evidence;
 
@@ -41,6 +41,8 @@ pub(super) struct SideFiles {
     must_rewrite_topic_id: bool,
     /// The offset and content of a producer snapshot whose write hit a transient error.
     deferred_snapshot: Option<(Offset, Vec<u8>)>,
+    /// The offset of `recovery-snapshot`, if it exists.
+    recovery_snapshot: Option<Offset>,
     start_marker: Option<StartMarker>,
     flush_marker: Arc<FlushMarker>,
     /// The content of `recovery-point-cap`, if it exists.
@@ -73,6 +75,7 @@ impl SideFiles {
         let may_be_unsynced = !evidence.is_clean && evidence.checkpoint.trusted_recovery_point() <= 0;
         SideFiles {
             caps,
+            recovery_snapshot: evidence.recovery_snapshot,
             must_rewrite_topic_id: evidence.has_topic_id && may_be_unsynced,
             was_compacted: evidence.compaction_progress != StoredState::Missing,
             epoch_file: Arc::new(EpochFile::new(&storage.directory)),
@@ -154,8 +157,11 @@ impl SideFiles {
         Ok(())
     }
 
-    /// Removes the producer snapshots above `end`, and unfinished compaction swaps.
+    /// Removes the snapshots above `end`, and unfinished compaction swaps.
     fn remove_files_past(&mut self, storage: &LogStorage, end: Offset) -> Result<(), StorageError> {
+        if self.recovery_snapshot > Some(end) {
+            self.remove_recovery_snapshot(storage)?;
+        }
         for entry in storage.list()? {
             if is_unfinished(&entry) || base_offset_of(&entry.name, SNAPSHOT_SUFFIX) > Some(end) {
                 remove_if_exists(&*storage.fs, &storage.directory.join(&entry.name))?;
@@ -220,6 +226,33 @@ impl SideFiles {
 
     pub(super) fn remove_flush_marker(&self, storage: &LogStorage) -> Result<(), StorageError> {
         self.flush_marker.remove(storage)
+    }
+
+    pub(super) fn recovery_snapshot(&self) -> Option<Offset> {
+        self.recovery_snapshot
+    }
+
+    /// Renames a synced snapshot at offset `at` into place. No flush waits for that to be durable.
+    pub(super) fn install_recovery_snapshot(
+        &mut self,
+        storage: &LogStorage,
+        temporary: &Path,
+        at: Offset,
+    ) -> Result<(), StorageError> {
+        let path = StateFile::RECOVERY_SNAPSHOT.path(&storage.directory);
+        storage.fs.rename(temporary, &path).context("rename into place", &path)?;
+        self.recovery_snapshot = Some(at);
+        Ok(())
+    }
+
+    /// The caller must sync the directory before the batches below the snapshot change.
+    pub(super) fn remove_recovery_snapshot(&mut self, storage: &LogStorage) -> Result<(), StorageError> {
+        if self.recovery_snapshot.is_some() {
+            remove_if_exists(&*storage.fs, &StateFile::RECOVERY_SNAPSHOT.path(&storage.directory))?;
+            self.recovery_snapshot = None;
+            self.names_changed += 1;
+        }
+        Ok(())
     }
 
     pub(super) fn was_compacted(&self) -> bool {

@@ -8,7 +8,7 @@ use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
-use super::partition_files::{list_snapshots, load_snapshot, read_snapshot, remove_snapshot};
+use super::partition_files::{list_snapshots, read_snapshot, remove_snapshot};
 use crate::atomic_file::remove_if_exists;
 use crate::cold_read::ColdRead;
 use crate::error::{LogError, ReadError, StorageError};
@@ -134,9 +134,7 @@ impl Log {
     pub(super) fn restore_producers(&mut self, snapshots: Vec<Offset>) -> Result<(), StorageError> {
         self.check_transaction_indexes()?;
         let end = self.log_end_offset;
-        let in_doubt = self.segments.iter().find(|segment| segment.needs_transaction_index);
-        let limit = in_doubt.map_or(end, |segment| segment.base_offset.min(end));
-        let snapshot = load_snapshot(&self.storage, &snapshots, limit)?;
+        let snapshot = self.snapshot_to_replay_from(&snapshots)?;
         let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
         let high_watermark = self.known_high_watermark().min(end);
         let times = self.producers.write_times();
@@ -239,6 +237,10 @@ impl Log {
                     has_reached_end => self.segments[i].is_marked_corrupt |= !has_reached_end?,
                 }
             }
+            if self.segments[i].resumed_at.is_some() {
+                let earlier = std::mem::take(&mut self.segments[i].transactions);
+                aborted.splice(..0, earlier.entries(&self.storage, bases[i])?);
+            }
             if self.segments[i].is_incomplete {
                 self.segments[i].lacks_producer_state = true;
                 self.pass_incomplete_segment(i, aborted)?;
@@ -264,6 +266,7 @@ impl Log {
                 has_missed_batches = !self.adopt_snapshot_after(i)?;
             }
         }
+        self.segments.iter_mut().for_each(|segment| segment.resumed_at = None);
         let Some((end, snapshot, names_changed)) = first_snapshot else { return Ok(()) };
         if self.side_files.names_changed() != names_changed {
             self.storage.sync_directory()?;
@@ -287,6 +290,13 @@ impl Log {
         // Recovery may have invalidated the active segment's index before it removed the later segments.
         remove_if_exists(&*self.storage.fs, &TransactionIndex::path(&self.storage, base_offset))?;
         self.segments[i].transactions = TransactionIndex::of(aborted);
+        if self.segments[i].resumed_at.is_some() {
+            // The next crash recovery can use the recovery snapshot only if the file has the entries again.
+            match self.segments[i].transactions.write_pending(&self.storage, base_offset) {
+                Err(error) if error.is_transient() => tracing::debug!(%error, "an index will be written later"),
+                written => written?,
+            }
+        }
         // A snapshot at the log end predates the rebuilt index. Closing the log writes a new one.
         remove_snapshot(&self.storage, self.log_end_offset)?;
         Ok(None)

@@ -175,6 +175,9 @@ impl Log {
         // end.
         self.log_start_offset = self.log_start_offset.min(new_end);
         self.tail.truncate(new_end);
+        if self.side_files.recovery_snapshot().is_none() {
+            self.count_bytes_after(None);
+        }
         Ok(())
     }
 

@@ -156,7 +156,7 @@ impl Segment {
         Segment::new(storage, base_offset, size, now)
     }
 
-    pub(super) fn walk_from(
+    pub(crate) fn walk_from(
         &mut self,
         storage: &LogStorage,
         position: u64,

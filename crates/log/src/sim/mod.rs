@@ -208,11 +208,11 @@ impl FileSystem for MemoryFs {
         drop(state.handle(path)?);
         let directory = state.directory(state.find(path)?)?;
         let entries = directory.iter().filter(|(name, _)| is_wanted(name)).map(|(name, id)| {
-            let (is_directory, length) = match state.inodes.get(id) {
-                Some(Inode::File(content)) => (false, content.current.len() as u64),
-                _ => (true, 0),
+            let (is_directory, length, modified) = match state.inodes.get(id) {
+                Some(Inode::File(content)) => (false, content.current.len() as u64, content.modified),
+                _ => (true, 0, WallTime(0)),
             };
-            DirectoryEntry { name: name.clone(), is_directory, length, link: None }
+            DirectoryEntry { name: name.clone(), is_directory, length, modified, link: None }
         });
         Ok(entries.collect())
     }

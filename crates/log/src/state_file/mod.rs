@@ -7,7 +7,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 
 use self::layout::Layout;
-use crate::atomic_file::{read_rebuildable, remove_if_exists, write_atomically, write_renamed};
+use crate::atomic_file::{read_rebuildable, remove_if_exists, write_atomically, write_renamed, write_temporary};
 use crate::error::{IoContext, StorageError};
 use crate::fs::FileSystem;
 
@@ -58,6 +58,16 @@ impl StateFile {
     /// The progress of the scrubber.
     pub const SCRUB: StateFile =
         StateFile { name: "raftsman-scrub", layout: Layout::DecimalSuffix, is_synced: true, copy: None };
+    /// In a replica's directory: where crash recovery can begin.
+    pub(crate) const RECOVERY_SNAPSHOT: StateFile =
+        StateFile { name: "recovery-snapshot", layout: Layout::HexLine, is_synced: true, copy: None };
+    /// In a replica's directory: what opening needs to know of the sealed segments. Its loss costs only time.
+    pub(crate) const SEGMENT_SUMMARIES: StateFile =
+        StateFile { name: "segment-summaries", layout: Layout::HexLine, is_synced: false, copy: None };
+
+    pub(crate) const fn name(self) -> &'static str {
+        self.name
+    }
 
     pub fn path(self, directory: &Path) -> PathBuf {
         directory.join(self.name)
@@ -104,6 +114,16 @@ impl StateFile {
         }
         let path = self.path(directory);
         if self.is_synced { write_atomically(fs, &path, &bytes) } else { write_renamed(fs, &path, &bytes, false) }
+    }
+
+    /// Writes the file under a temporary name, which it returns. The caller renames it.
+    pub(crate) fn write_temporary(
+        self,
+        fs: &dyn FileSystem,
+        directory: &Path,
+        content: &[u8],
+    ) -> Result<PathBuf, StorageError> {
+        write_temporary(fs, &self.path(directory), &self.layout.add_checksum(content), self.is_synced)
     }
 
     /// Removes the file and its copy durably.

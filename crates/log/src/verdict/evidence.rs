@@ -32,6 +32,8 @@ pub(crate) struct Evidence {
     pub start_markers: Vec<MarkedStart>,
     /// The offset of the highest flush marker, or 0.
     pub flush_marker: Offset,
+    /// The offset of the recovery snapshot, if it matches the segments.
+    pub recovery_snapshot: Option<Offset>,
     /// The offset in `compaction-progress`.
     pub compaction_progress: StoredState<Offset>,
     /// The newest producer snapshot. It is needed only above the recovery point, or if the start is
@@ -122,7 +124,7 @@ impl Evidence {
     /// Returns the offset from which the batches may exist only in the page cache.
     pub fn synced_end(&self) -> Offset {
         let closed = self.closed_at().filter(|_| self.is_clean);
-        self.checkpoint.trusted_recovery_point().max(closed.unwrap_or(0))
+        self.checkpoint.trusted_recovery_point().max(closed.max(self.recovery_snapshot).unwrap_or(0))
     }
 
     fn rolled_or_closed_at(&self) -> Offset {

@@ -93,6 +93,15 @@ impl Rig {
         recovery
     }
 
+    /// Flushes the log and writes a recovery snapshot, as a broker does.
+    pub fn write_recovery_snapshot(&mut self) -> Result<(), LogError> {
+        write_recovery_snapshot(&mut self.log)
+    }
+
+    pub fn write_summaries(&mut self) {
+        self.log.write_summaries(&self.fs.list(Path::new(DIRECTORY)).expect("a listing")).expect("written");
+    }
+
     pub fn try_open(&self, clean: bool, recovery_point: Offset) -> Result<(Log, Recovery), LogError> {
         open(&self.fs, &self.config, clean, recovery_point)
     }
@@ -132,6 +141,14 @@ pub fn open(
 ) -> Result<(Log, Recovery), LogError> {
     let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
     Log::open(fs, PathBuf::from(DIRECTORY), TOPIC_ID, config.clone(), clean, recovery_point, NOW)
+}
+
+pub fn write_recovery_snapshot(log: &mut Log) -> Result<(), LogError> {
+    let Some(mut draft) = log.begin_recovery_snapshot()? else { return Ok(()) };
+    log.flush(NOW)?;
+    draft.write()?;
+    log.install_recovery_snapshot(&mut draft)?;
+    draft.sync_name()
 }
 
 /// Returns all batches of the log, using many small reads.

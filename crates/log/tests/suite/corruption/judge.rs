@@ -243,7 +243,11 @@ fn judge_opened(case: &Case<'_>, opened: &mut Opened) -> Result<(), String> {
             || log.read(batch.base_offset().max(log.log_start_offset()), 1, Offset::MAX, true).is_ok()
     });
     if !case.harms_log() && log.log_start_offset() == truth.start && all_can_be_read {
-        judge_responses(case, log)?;
+        // With a summary, the first read of an index finds the corruption, and a broker then rebuilds the index.
+        if world.name.starts_with("snapshots") && log.aborted_transactions(truth.start, truth.end).is_err() {
+            opened.log.restore_side_files().map_err(|error| error.to_string())?;
+        }
+        judge_responses(case, &opened.log)?;
         judge_producers(case, &mut opened.log)?;
     }
     judge_going_on(world, opened)

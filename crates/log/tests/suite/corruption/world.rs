@@ -17,6 +17,7 @@ use raftsman_types::{
 
 use super::files::{self, Files, ROOT};
 use super::truth::Truth;
+use crate::conformance::rig::write_recovery_snapshot;
 
 pub const NOW: WallTime = WallTime(1_000_000);
 pub const TOPIC_ID: TopicId = TopicId(Uuid([7; 16]));
@@ -48,6 +49,7 @@ pub struct Writer {
     pub directory: LogDirectory,
     pub log: Log,
     number: i64,
+    writes_snapshots: bool,
 }
 
 struct Unlimited;
@@ -78,6 +80,11 @@ impl World {
             worlds.push(World::build("one segment", one_segment(), end, write_kept));
             worlds.push(World::build("compacted", compacted(), end, write_compacted));
         }
+        for end in [End::Stopped, End::Killed] {
+            worlds.push(World::with_snapshots("kept", kept(), end, write_kept));
+            worlds.push(World::with_snapshots("one segment", one_segment(), end, write_kept));
+            worlds.push(World::with_snapshots("compacted", compacted(), end, write_compacted));
+        }
         // Kill the writer at several points while compaction replaces the original segments with the compacted ones.
         for changes in [14, 18, 22, 26] {
             worlds.push(World::in_a_swap(changes));
@@ -92,6 +99,7 @@ impl World {
         let of_end = |end| {
             [
                 World::build("transactions", small.clone(), end, write_transactions),
+                World::with_snapshots("transactions", small.clone(), end, write_transactions),
                 World::build("compacted transactions", expiring.clone(), end, write_transactions),
             ]
         };
@@ -102,6 +110,13 @@ impl World {
         let mut writer = Writer::new(&config);
         let older = script(&mut writer);
         writer.finish(format!("{name}, {end:?}"), config, older, end)
+    }
+
+    /// The files keep their modification times, so to the segment summaries any corruption looks like a disk's.
+    fn with_snapshots(name: &str, config: LogConfig, end: End, script: fn(&mut Writer) -> Files) -> World {
+        let mut writer = Writer { writes_snapshots: true, ..Writer::new(&config) };
+        let older = script(&mut writer);
+        writer.finish(format!("snapshots, {name}, {end:?}"), config, older, end)
     }
 
     fn in_a_swap(changes: u64) -> World {
@@ -130,7 +145,7 @@ impl Writer {
         directory.write_meta_properties(&properties).expect("written");
         let path = directory.partition_path(TOPIC, 0);
         let (log, _) = Log::open(shared, path, TOPIC_ID, config.clone(), true, 0, NOW).expect("a new log");
-        Writer { fs, directory, log, number: 0 }
+        Writer { fs, directory, log, number: 0, writes_snapshots: false }
     }
 
     fn append(&mut self, batch: Bytes, epoch: i32) {
@@ -176,6 +191,10 @@ impl Writer {
         self.directory.write_compacted_offsets(&of(self.log.compacted_upto())).expect("written");
         self.directory.write_high_watermarks(&of(recovery_point)).expect("written");
         self.log.on_recovery_point_checkpointed(recovery_point).expect("noted");
+        if self.writes_snapshots {
+            write_recovery_snapshot(&mut self.log).expect("written");
+            self.log.write_summaries(&self.fs.list(self.log.directory()).expect("listed")).expect("written");
+        }
     }
 
     fn finish(mut self, name: String, config: LogConfig, older: Files, end: End) -> World {
