@@ -147,11 +147,7 @@ impl Replicas {
         self.core.isr_queue.clear();
         self.core.housekeeping.stop();
         self.core.scrubber.stop();
-        for directory in self.directories.iter() {
-            directory.flushes.stop();
-            directory.segment_flushes.stop();
-            directory.turns.stop();
-        }
+        self.directories.iter().for_each(|directory| directory.stop_threads());
     }
 }
 

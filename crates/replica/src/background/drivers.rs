@@ -9,7 +9,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_env::task::AbortHandle;
 use raftsman_env::thread::{self, JoinHandle};
 
-use super::{cleaner, housekeeping, remote, segment_flusher, write_behind};
+use super::{cleaner, housekeeping, remote, remover, segment_flusher, snapshotter, write_behind};
 use crate::background::cleaner::Cleaner;
 use crate::background::flusher;
 use crate::config::CleanerConfig;
@@ -98,6 +98,8 @@ impl Drivers for Threads {
         spawn("flusher", |core, directory, _| flusher::drive(core, directory))?;
         spawn("segment-flusher", |core, directory, _| segment_flusher::drive(core, directory))?;
         spawn("write-behind", |core, directory, inner| write_behind::drive(core, directory, inner))?;
+        spawn("snapshotter", |core, directory, _| snapshotter::drive(core, directory))?;
+        spawn("file-remover", |core, directory, _| remover::drive(core, directory))?;
         spawn("log-scrubber", |core, directory, inner| scrub::periodic::drive(core, directory, inner))
     }
 

@@ -20,8 +20,6 @@ use crate::wakes::HeldWakes;
 /// The interval of housekeeping ticks. A tick lets leaders check follower lag and retry ISR changes, resumes
 /// throttled replication streams, and sends pending high watermark updates.
 pub(crate) const TICK: Duration = Duration::from_millis(100);
-/// The time limit for removing deleted replicas' files in one run, so that other housekeeping is not delayed.
-const REMOVAL_TIME: Duration = Duration::from_millis(25);
 /// How long a retention check is postponed while deletion is suspended, for example without controller contact.
 const RETENTION_RETRY: Duration = Duration::from_secs(1);
 /// If every response of the controller is late, each one is followed by another loss of contact.
@@ -33,8 +31,6 @@ pub(crate) struct Housekeeping {
     expiration_at: MonotonicTime,
     /// When the leaders next copy records to object storage, or `None` if this broker has no object storage.
     copy_at: Option<MonotonicTime>,
-    /// When the next deleted replica's files are due for removal. Updated by `remove_retired`.
-    removal_at: Option<MonotonicTime>,
     /// The value of `Contact::last_response` when a loss of controller contact was last logged, so that each loss is
     /// logged once. Initially the startup time.
     reported_response: MonotonicTime,
@@ -49,7 +45,6 @@ impl Housekeeping {
             retention_at: now + core.config.retention_check_interval,
             expiration_at: now + core.config.producer_id_check_interval,
             copy_at: next_copy(core),
-            removal_at: None,
             reported_response: core.contact.last_response(),
             next_contact_warning: MonotonicTime::default(),
         }
@@ -58,7 +53,7 @@ impl Housekeeping {
     /// Returns when the housekeeping thread has to wake up even if no work is queued.
     pub fn next_deadline(&self, core: &Core) -> MonotonicTime {
         let due = self.checkpoint_at.min(self.retention_at).min(self.expiration_at);
-        let others = [self.removal_at, self.copy_at, core.incidents.next_due()];
+        let others = [self.copy_at, core.incidents.next_due()];
         let due = others.into_iter().flatten().fold(due, Ord::min);
         due.min(core.contact.next_pause_check(core.now()))
     }
@@ -119,7 +114,6 @@ impl Housekeeping {
             }
             checkpoint_replicas(inner, &active);
         }
-        self.remove_retired(inner);
         if now >= self.retention_at {
             self.check_retention(inner, now);
         }
@@ -181,17 +175,6 @@ impl Housekeeping {
         };
         tracing::warn!(broker = %core.me(), "{cause}: leaders on this broker continue while all eligible replicas follow them; retention and \
              compaction are paused");
-    }
-
-    /// Removes files of deleted replicas whose `file.delete.delay.ms` has passed, for at most `REMOVAL_TIME`. Any
-    /// remaining files are removed in the next housekeeping run.
-    fn remove_retired(&mut self, inner: &Replicas) {
-        let online = || inner.directories.online();
-        let until = inner.core.now() + REMOVAL_TIME;
-        for directory in online() {
-            while directory.retired.remove_some(&directory.files, Some(inner.core.now())) && inner.core.now() < until {}
-        }
-        self.removal_at = online().filter_map(|directory| directory.retired.next_due()).min();
     }
 }
 

@@ -6,5 +6,7 @@ mod flush_timing;
 pub(crate) mod flusher;
 pub(crate) mod housekeeping;
 mod remote;
+pub(crate) mod remover;
 pub(crate) mod segment_flusher;
+mod snapshotter;
 pub(crate) mod write_behind;

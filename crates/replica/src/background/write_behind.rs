@@ -1,18 +1,20 @@
 //! Frees journal space by writing the journalled batches to their segment files. Each log directory has a thread for
-//! this, which runs concurrently with its flush thread.
+//! this, which runs concurrently with its flush thread. The directory's writer threads, if it has any, do the writes.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use raftsman_env::sync::Mutex;
 use raftsman_log::{FlushTicket, LogError};
 
 use crate::disk::log_sync_error;
-use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
+use crate::partition::{LogIsOffline, Partition};
 use crate::replicas::Replicas;
 
 /// A journal rotation sleeps for `PAUSE` each time it has written `MAX_STEP_LOGS` logs or `MAX_STEP_BYTES` bytes.
-/// Otherwise group commits would have to wait for all of the rotation's disk writes.
+/// Otherwise group commits would have to wait for all of the rotation's disk writes. It does not sleep while it
+/// [is behind](WriteBehind::is_behind).
 const MAX_STEP_LOGS: usize = 8;
 const MAX_STEP_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(2);
@@ -22,8 +24,15 @@ const PAUSE: Duration = Duration::from_millis(2);
 pub(crate) struct WriteBehind {
     core: Arc<Core>,
     directory: Arc<Directory>,
+    logs: Arc<Mutex<Logs>>,
+    log_count: usize,
+}
+
+#[derive(Default)]
+struct Logs {
     unwritten: Vec<Arc<Partition>>,
     unsynced: Vec<(Arc<Partition>, FlushTicket)>,
+    has_failed: bool,
 }
 
 impl WriteBehind {
@@ -33,21 +42,24 @@ impl WriteBehind {
         }
         let core = Arc::clone(&inner.core);
         let directory = Arc::clone(directory);
-        let mut turn = WriteBehind { core, directory, unwritten: Vec::new(), unsynced: Vec::new() };
+        let mut turn = WriteBehind { core, directory, logs: Arc::default(), log_count: 0 };
         let journalled = turn.directory.files.journal().turn(inner.core.config.journal_bytes);
         let journalled = journalled.inspect_err(|error| turn.on_journal_error(error)).ok()?;
         // Skip a partition that has journal entries but no open replica. Either it was deleted and its entries are
         // not needed, or it is being closed for a later undelete. That close holds `journal_pin`, which keeps the
         // entries from being released.
-        turn.unwritten = inner.partitions.get_all(journalled.iter().copied());
+        let unwritten = inner.partitions.get_all(journalled.iter().copied());
+        turn.log_count = unwritten.len();
+        turn.logs.lock().unwritten = unwritten;
         Some(turn)
     }
 
     /// Performs one step: writes some logs, syncs them, or releases the journal space. Returns whether there
     /// is more to do.
     pub fn step(&mut self) -> bool {
+        let (unwritten, unsynced) = self.remaining();
         // Use at most half of the open file budget, and leave the rest to group commits.
-        let has_space = self.unsynced.len() < self.directory.max_logs_per_flush() / 2;
+        let writable = unwritten.min((self.directory.max_logs_per_flush() / 2).saturating_sub(unsynced));
         // `journal_pin` is held while a deleted topic's replicas are closed, because the journal may have the only copy
         // of their last records. If a close fails, the directory goes offline before the pin is released. So check the
         // pin first and `is_offline` second: one of the two checks then stops the release of those journal entries.
@@ -55,9 +67,9 @@ impl WriteBehind {
         if self.directory.is_offline() {
             return false;
         }
-        let has_worked = if has_space && !self.unwritten.is_empty() {
-            self.write_some()
-        } else if !self.unsynced.is_empty() {
+        let has_worked = if writable > 0 {
+            self.write(writable)
+        } else if unsynced > 0 {
             self.sync()
         } else if is_pinned {
             false
@@ -74,30 +86,32 @@ impl WriteBehind {
         has_worked
     }
 
-    fn write_some(&mut self) -> bool {
-        let mut logs = 0;
-        let mut bytes = 0;
-        while logs < MAX_STEP_LOGS
-            && bytes < MAX_STEP_BYTES
-            && let Some(partition) = self.unwritten.pop()
-        {
-            let Ok(ticket) = partition.begin_sync(&self.directory) else { return false };
-            if let Some(ticket) = ticket {
-                ticket.begin();
-                logs += 1;
-                bytes += ticket.deferred_bytes();
-                self.unsynced.push((partition, ticket));
-            }
-        }
-        true
+    fn remaining(&self) -> (usize, usize) {
+        let logs = self.logs.lock();
+        (logs.unwritten.len(), logs.unsynced.len())
+    }
+
+    /// Whether the other journal file fills so fast that it would be more than half full when all logs are written.
+    fn is_behind(&self) -> bool {
+        let written = self.log_count - self.remaining().0 + MAX_STEP_LOGS;
+        (written as f64) < 2.0 * self.directory.files.journal().fill() * self.log_count as f64
+    }
+
+    /// Writes some of the next `count` logs. Returns false if one is offline.
+    fn write(&self, count: usize) -> bool {
+        let threads = if self.is_behind() { count.div_ceil(MAX_STEP_LOGS) } else { 1 };
+        let (logs, directory) = (Arc::clone(&self.logs), Arc::clone(&self.directory));
+        self.directory.writers.run_on_each(threads, move || write_some(&logs, &directory));
+        !self.logs.lock().has_failed
     }
 
     fn sync(&mut self) -> bool {
-        let tickets: Vec<&FlushTicket> = self.unsynced.iter().map(|(_, ticket)| ticket).collect();
+        let unsynced = std::mem::take(&mut self.logs.lock().unsynced);
+        let tickets: Vec<&FlushTicket> = unsynced.iter().map(|(_, ticket)| ticket).collect();
         let record_progress = || self.directory.disk.set_rotation_since(Some(self.core.now()));
         self.directory.files.begin_syncs(&tickets, &record_progress);
         let mut are_synced = true;
-        for (partition, ticket) in self.unsynced.drain(..) {
+        for (partition, ticket) in unsynced {
             record_progress();
             log_sync_error(ticket.sync());
             are_synced &= partition.flushed(ticket, &self.directory);
@@ -127,13 +141,30 @@ impl WriteBehind {
     }
 }
 
+fn write_some(logs: &Mutex<Logs>, directory: &Arc<Directory>) {
+    let (mut count, mut bytes) = (0, 0);
+    while count < MAX_STEP_LOGS && bytes < MAX_STEP_BYTES {
+        let Some(partition) = logs.lock().unwritten.pop() else { return };
+        match partition.begin_sync(directory) {
+            Ok(Some(ticket)) => {
+                ticket.begin();
+                count += 1;
+                bytes += ticket.deferred_bytes();
+                logs.lock().unsynced.push((partition, ticket));
+            }
+            Ok(None) => {}
+            Err(LogIsOffline) => logs.lock().has_failed = true,
+        }
+    }
+}
+
 /// Rotates a directory's journal whenever that is due, until the replicas are shut down or dropped.
 pub(crate) fn drive(core: &Core, directory: &Arc<Directory>, inner: &Weak<Replicas>) {
     while directory.turns.next(|| core.now()) {
         let record_progress = || directory.disk.set_rotation_since(Some(core.now()));
         record_progress();
         if let Some(mut turn) = inner.upgrade().and_then(|inner| WriteBehind::begin(&inner, directory)) {
-            while turn.step() && directory.turns.pause(PAUSE) {
+            while turn.step() && directory.turns.pause(if turn.is_behind() { Duration::ZERO } else { PAUSE }) {
                 record_progress();
             }
         }

@@ -13,14 +13,14 @@ use super::{name_of, of_partitions, span};
 use crate::bookkeeping::directories::absolute;
 use crate::bookkeeping::shared::assigned;
 use crate::disk::watch::DiskWaits;
-use crate::partition::core::{Core, Directory};
+use crate::partition::core::Directory;
 use crate::replicas::Replicas;
 
 /// A disk is reported as hung once a write or a flush has waited for this long.
 pub const MIN_HUNG_TIME: Duration = Duration::from_secs(10);
 /// The same for reads, and for background work, whose calls can sync a whole busy volume.
 const MIN_BACKGROUND_HUNG_TIME: Duration = Duration::from_secs(20);
-/// Housekeeping is reported as blocked after this long without progress. Removing large files can take seconds.
+/// Housekeeping or a removal is reported as blocked after this long without progress. Removing large files can take seconds.
 const MIN_HOUSEKEEPING_BLOCKED_TIME: Duration = Duration::from_secs(60);
 
 pub(super) fn directory_name(path: &Path, node: BrokerId) -> String {
@@ -69,17 +69,21 @@ pub(crate) fn hung(replicas: &Replicas, awake_for: Duration, is_fenced: bool) ->
         Some(Condition::new(&DISK_HUNG, format!("the disk with {name} {}", symptom?)))
     };
     let hung = Vec::from_iter(replicas.directories.iter().filter_map(|directory| condition(directory)));
-    if hung.is_empty() { Vec::from_iter(blocked_housekeeping(&replicas.core, awake_for)) } else { hung }
+    if hung.is_empty() { Vec::from_iter(blocked_cleanup(replicas, awake_for)) } else { hung }
 }
 
 /// Finds the hung calls that no disk times, such as the removal of a file.
-fn blocked_housekeeping(core: &Core, awake_for: Duration) -> Option<Condition> {
-    let progress = (*core.housekeeping_progress.lock())?;
-    let waited = core.now().since(progress).min(awake_for);
-    (waited >= MIN_HOUSEKEEPING_BLOCKED_TIME).then(|| {
-        let message = format!("retention and checkpoints on node {} have been blocked for {}", core.me(), span(waited));
-        let remedy = "Check the node's disks, their mounts and the kernel's log. The removal of a file may hang";
-        Condition::new(&RETENTION_FAILING, message).with_remedy(remedy)
+fn blocked_cleanup(replicas: &Replicas, awake_for: Duration) -> Option<Condition> {
+    let core = &replicas.core;
+    let housekeeping = ("retention and checkpoints", *core.housekeeping_progress.lock());
+    let removals = replicas.directories.online().map(|it| ("removals of deleted files", it.removals.busy_since()));
+    [housekeeping].into_iter().chain(removals).find_map(|(work, since)| {
+        let waited = core.now().since(since?).min(awake_for);
+        (waited >= MIN_HOUSEKEEPING_BLOCKED_TIME).then(|| {
+            let message = format!("{work} on node {} have been blocked for {}", core.me(), span(waited));
+            Condition::new(&RETENTION_FAILING, message)
+                .with_remedy("Check the node's disks, their mounts and the kernel's log")
+        })
     })
 }
 

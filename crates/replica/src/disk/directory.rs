@@ -10,10 +10,10 @@ use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::IoThreads;
 use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartition};
 
-use crate::disk::flush_queue::FlushQueue;
+use crate::disk::flush_queue::{FlushEntry, FlushQueue};
 use crate::disk::generation::Generation;
 use crate::disk::kept::KeptReplicas;
-use crate::disk::retired::RetiredReplicas;
+use crate::disk::removals::{Removal, Removals};
 use crate::disk::space::{DiskSpace, SpaceLevel};
 use crate::disk::turn_schedule::TurnSchedule;
 use crate::disk::watch::DiskWatch;
@@ -33,8 +33,6 @@ pub(crate) trait DirectoryOwner: Sized {
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
     fn replica_set_aside(&self, name: Option<TopicPartition>, reason: &'static str);
     fn ran_out_of_files(&self);
-    /// Schedules the removal of the files in [`Directory::retired`].
-    fn replicas_retired(&self);
     /// Reports the failed directory to the controller, and takes the directory's replicas offline on another thread.
     fn directory_failed(&self, directory: Arc<Directory<Self>>);
 }
@@ -48,6 +46,8 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub flushes: FlushQueue<Arc<O::Replica>>,
     /// The replicas from `flushes` that cannot use the journal.
     pub segment_flushes: FlushQueue<Arc<O::Replica>>,
+    /// The replicas that need a recovery snapshot or segment summaries.
+    pub snapshots: FlushQueue<Arc<O::Replica>>,
     pub writers: Writers,
     pub turns: TurnSchedule,
     /// Blocks the release of journal space. Held while the broker closes the replicas of a deleted topic. Those
@@ -71,8 +71,7 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     /// The recovery points of replicas that have flushed data but could not be opened. They are kept in the checkpoint
     /// file, so that the next startup still knows that these replicas existed.
     pub unopened: Mutex<BTreeMap<TopicPartition, Offset>>,
-    /// Deleted replicas whose files still exist.
-    pub retired: RetiredReplicas,
+    pub removals: Removals,
     pub kept: KeptReplicas,
     pub quarantine: Quarantine,
     /// The number of replicas in this directory, including future replicas of moves between directories.
@@ -101,6 +100,7 @@ impl<O: DirectoryOwner> Directory<O> {
             files,
             flushes: FlushQueue::default(),
             segment_flushes: FlushQueue::default(),
+            snapshots: FlushQueue::default(),
             writers: Writers::new(owner.config().io_threads),
             turns: TurnSchedule::default(),
             journal_pin: Mutex::default(),
@@ -112,7 +112,7 @@ impl<O: DirectoryOwner> Directory<O> {
             generation: Generation::new(generation),
             needs_full_checkpoint: AtomicBool::new(true),
             unopened: Mutex::default(),
-            retired: RetiredReplicas::default(),
+            removals: Removals::default(),
             kept: KeptReplicas::default(),
             quarantine: Quarantine::default(),
             replicas: AtomicUsize::new(0),
@@ -126,6 +126,16 @@ impl<O: DirectoryOwner> Directory<O> {
 
     pub fn is_offline(&self) -> bool {
         self.offline.load(Ordering::Acquire)
+    }
+
+    /// Makes the directory's threads exit.
+    pub fn stop_threads(&self)
+    where
+        Arc<O::Replica>: FlushEntry,
+    {
+        [&self.flushes, &self.segment_flushes, &self.snapshots].iter().for_each(|queue| queue.stop());
+        self.turns.stop();
+        self.removals.stop();
     }
 
     /// The threads that run this directory's blocking disk calls. `None` if the broker has only one log directory.
@@ -229,14 +239,14 @@ impl<O: DirectoryOwner> Directory<O> {
         self.check_space_for(0);
     }
 
-    /// Checks the disk space for a write of `bytes`. If space is short, first removes the files of deleted replicas and
+    /// Checks the disk space for a write of `bytes`. If space is short, first removes deleted replicas and segments and
     /// redundant quarantined files, so that the write need not be rejected.
     fn check_space_for(&self, bytes: usize) -> SpaceLevel {
         let permit = || self.owner.upgrade()?.deletion_permit();
         let make_space = || {
             !self.is_offline()
-                && (self.kept.make_space(&self.files, &self.retired, permit)
-                    || self.quarantine.release(&self.files, &self.retired, |entry| entry.is_redundant))
+                && (self.kept.make_space(&self.files, &self.removals, permit)
+                    || self.quarantine.release(&self.files, &self.removals, |entry| entry.is_redundant))
         };
         self.space.check(&**self.files.file_system(), &self.path, bytes, &make_space)
     }
@@ -297,8 +307,7 @@ impl<O: DirectoryOwner> Directory<O> {
             return false;
         };
         let due = owner.now() + delay;
-        retired.into_iter().for_each(|path| self.retired.add(path, due));
-        owner.replicas_retired();
+        retired.into_iter().for_each(|path| self.removals.add(Removal::Directory(path), due));
         true
     }
 

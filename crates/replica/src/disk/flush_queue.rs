@@ -141,6 +141,10 @@ impl<T: FlushEntry> FlushQueue<T> {
         self.wake_spare.notify_all();
     }
 
+    pub fn is_stopped(&self) -> bool {
+        self.state.lock().stop
+    }
+
     /// Removes and returns the entries whose flushes are due, without waiting.
     pub fn take(&self, now: MonotonicTime) -> Vec<T> {
         let mut state = self.state.lock();

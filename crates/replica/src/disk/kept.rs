@@ -6,7 +6,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{KeptPartition, LogDirectory};
 use raftsman_types::{MonotonicTime, TopicId, TopicIdPartition};
 
-use super::retired::RetiredReplicas;
+use super::removals::{Removal, Removals};
 use crate::settings::DeletionPermit;
 
 #[derive(Default)]
@@ -51,17 +51,17 @@ impl KeptReplicas {
         std::mem::take(&mut self.given_up.lock())
     }
 
-    /// Frees disk space by removing some files of deleted replicas. Replicas that are already scheduled for
+    /// Frees disk space by removing some deleted files. Those that are already scheduled for
     /// removal go first, then the kept replicas of the oldest deleted topic. Returns false if there is
     /// nothing left to remove.
     pub fn make_space(
         &self,
         files: &LogDirectory,
-        retired: &RetiredReplicas,
+        removals: &Removals,
         permit: impl FnOnce() -> Option<DeletionPermit>,
     ) -> bool {
         let mut replicas = self.replicas.lock();
-        if retired.remove_some(files, None) {
+        if removals.make_space(files) {
             return true;
         }
         // Discard a deleted topic's replicas only if the metadata is known to be current. The topic may have been
@@ -78,7 +78,7 @@ impl KeptReplicas {
             "removing a deleted topic's files to free disk space: these replicas can now be undeleted only from \
              other brokers"
         );
-        give_up(files, retired, &topic);
+        give_up(files, removals, &topic);
         self.given_up.lock().extend(topic.iter().map(|kept| kept.at));
         true
     }
@@ -90,11 +90,11 @@ fn of_topic(replicas: &BTreeMap<TopicIdPartition, KeptPartition>, topic_id: Topi
 }
 
 /// Schedules the removal of the files of replicas that are no longer in `KeptReplicas`.
-pub(crate) fn give_up(files: &LogDirectory, retired: &RetiredReplicas, replicas: &[KeptPartition]) {
+pub(crate) fn give_up(files: &LogDirectory, removals: &Removals, replicas: &[KeptPartition]) {
     let paths = files.retire_kept_partitions(replicas).unwrap_or_else(|error| {
         // Renaming the replicas for deletion failed, as it can on a full disk. Remove them under their current paths.
         tracing::warn!("the files of a deleted topic are removed without being renamed: {error}");
         replicas.iter().map(|kept| files.kept_path(kept)).collect()
     });
-    paths.into_iter().for_each(|path| retired.add(path, MonotonicTime::default()));
+    paths.into_iter().for_each(|path| removals.add(Removal::Directory(path), MonotonicTime::default()));
 }

@@ -8,7 +8,7 @@ pub(crate) mod flush_queue;
 pub(crate) mod generation;
 pub(crate) mod kept;
 pub(crate) mod log_memory;
-pub(crate) mod retired;
+pub(crate) mod removals;
 pub(crate) mod space;
 pub(crate) mod turn_schedule;
 pub(crate) mod watch;

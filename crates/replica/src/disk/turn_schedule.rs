@@ -97,7 +97,7 @@ impl TurnSchedule {
     /// Returns false once the schedule is stopped.
     pub fn pause(&self, pause: Duration) -> bool {
         let mut state = self.state.lock();
-        if !state.stop && !state.is_crowded {
+        if !state.stop && !state.is_crowded && !pause.is_zero() {
             self.changed.wait_for(&mut state, pause);
         }
         !state.stop

@@ -1,8 +1,10 @@
-//! The threads that write a log directory's large appends while its flush thread syncs earlier ones.
+//! The threads that write a log directory's large appends while its flush thread syncs earlier ones. They also write
+//! the journal's batches to their segments.
 //!
 //! The writer threads are only an optimization. They never sync and never advance an offset, and a flush writes
 //! whatever they have not written yet. Durability therefore does not depend on whether or when a writer runs.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftsman_env::sync::Mutex;
@@ -15,6 +17,7 @@ type Job = Box<dyn FnOnce() + Send>;
 #[derive(Default)]
 pub(crate) struct Writers {
     count: AtomicUsize,
+    next: AtomicUsize,
     threads: [Mutex<Writer>; MAX_IO_THREADS - 1],
 }
 
@@ -57,6 +60,25 @@ impl Writers {
         }
     }
 
+    /// Runs `work` once on each of up to `threads` writers, and waits for them. Runs it on the calling thread if there
+    /// is no writer.
+    pub fn run_on_each(&self, threads: usize, work: impl Fn() + Send + Sync + 'static) {
+        let (work, count) = (Arc::new(work), self.count());
+        let (sender, completions) = channel();
+        for _ in 0..threads.min(count) {
+            let (work, sender) = (Arc::clone(&work), sender.clone());
+            let job = move || {
+                work();
+                sender.send(()).expect("the caller waits");
+            };
+            self.queue(self.next.fetch_add(1, Ordering::Relaxed) % count, Box::new(job));
+        }
+        drop(sender);
+        if completions.iter().count() == 0 {
+            work();
+        }
+    }
+
     /// Ends the threads, and waits for their queued jobs.
     pub fn join(&self) {
         for writer in &self.threads {
@@ -79,5 +101,28 @@ fn start_writer() -> Writer {
             tracing::warn!("a segment writer cannot be started, so the flush thread does its work: {error}");
             Writer::Stopped
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+
+    use super::*;
+
+    #[test]
+    fn work_runs_on_the_writers_or_else_on_the_calling_thread() {
+        let threads_of = |writers: &Writers, wanted| {
+            let ids = Arc::new(Mutex::new(HashSet::new()));
+            let seen = Arc::clone(&ids);
+            writers.run_on_each(wanted, move || assert!(seen.lock().insert(std::thread::current().id())));
+            let ids = ids.lock();
+            (ids.len(), ids.contains(&std::thread::current().id()))
+        };
+        assert_eq!(threads_of(&Writers::new(1), 5), (1, true));
+        let writers = Writers::new(4);
+        assert_eq!([1, 5].map(|wanted| threads_of(&writers, wanted)), [(1, false), (3, false)]);
+        writers.join();
+        assert_eq!(threads_of(&writers, 5), (1, true));
     }
 }

@@ -9,8 +9,8 @@ use super::cleanup::ActiveCompaction;
 use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::config::DEFAULT_FILE_DELETE_DELAY;
+use crate::disk::removals::Removal;
 use crate::metrics::CompactionBacklog;
-use crate::troubles::Trouble;
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
 /// crash in any step leaves either the original segments or their compacted replacement.
@@ -253,40 +253,17 @@ impl Partition {
         }
     }
 
-    /// Removes the files of deleted segments whose `file.delete.delay.ms` has passed. A full disk skips the delay,
-    /// unless the operator has raised it to keep the files. The log is not locked during the removal.
+    /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. A full disk skips the delay,
+    /// unless the operator has raised it to keep the files.
     pub fn remove_deleted_files(&self) {
         let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
         self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });
     }
 
-    /// Also retries the removals that have failed.
     pub fn remove_files_due_by(&self, due_by: WallTime) {
         let mut state = self.state.lock_for_visit();
-        let mut due = std::mem::take(&mut state.unremoved_files);
-        let is_retry = !due.is_empty();
-        // If the replica has moved to another log directory, the files are removed with its old directory.
-        due.retain(|path| path.starts_with(&self.directory().path));
-        due.extend(state.log.take_due_deletions(due_by));
-        drop(state);
-        let fs = self.directory().files.file_system();
-        let mut first_error = None;
-        due.retain(|path| {
-            let error = fs.remove_file(path).err().filter(|error| error.kind() != ErrorKind::NotFound);
-            let Some(error) = error else { return false };
-            if !is_retry {
-                tracing::warn!(path = %path.display(), "cannot remove a deleted segment's file: {error}");
-            }
-            first_error.get_or_insert(error);
-            true
-        });
-        if let Some(error) = first_error {
-            self.core.troubles.record(self.core.now(), Trouble::RemovalFailed, Some(self.at), error.to_string());
-            self.state.lock_for_visit().unremoved_files.append(&mut due);
-            // The next `flush_or_release` retries.
-            self.state.mark_active();
-        } else if is_retry {
-            self.core.troubles.clear(Trouble::RemovalFailed, Some(self.at));
+        for path in state.log.take_due_deletions(due_by) {
+            self.directory().removals.add(Removal::File(self.at, path), self.core.now());
         }
     }
 }

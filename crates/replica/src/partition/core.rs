@@ -253,10 +253,6 @@ impl DirectoryOwner for Core {
         self.troubles.record(Core::now(self), Trouble::OutOfFiles, None, String::new());
     }
 
-    fn replicas_retired(&self) {
-        self.housekeeping.wake();
-    }
-
     fn directory_failed(&self, directory: Arc<Directory>) {
         self.link.directory_offline(directory.id);
         self.housekeeping.add(|work| work.failed.push(directory));

@@ -84,7 +84,7 @@ impl Partition {
         }
         if total.segments > 0 {
             log_retention(self, from..self.local_start(), total);
-            // A full disk needs the space back before the next replica rolls a segment.
+            // A full disk needs the space back at once.
             self.remove_deleted_files();
         }
     }

@@ -60,6 +60,9 @@ impl Partition {
         if !is_flushed {
             self.queue_flush();
         }
+        if state.log.wants_recovery_snapshot(idle) || state.log.wants_summaries(false) {
+            self.queue_snapshots();
+        }
         let is_released = is_flushed && idle && state.log.release_cold_files();
         if !is_released || state.log.has_pending_deletions() {
             self.state.mark_active();
@@ -203,6 +206,9 @@ impl Partition {
         }
         self.update_durable_log_start(&mut state);
         self.count_flushed(&mut state);
+        if state.log.wants_recovery_snapshot(false) {
+            self.queue_snapshots();
+        }
         if was_empty && state.log.recovery_point() > 0 {
             // Checkpoint the first nonzero recovery point without waiting for the next regular checkpoint. If the
             // replica's files are lost later, its checkpoint entry proves that the replica existed.

@@ -33,6 +33,7 @@ mod repairing;
 mod scrubbing;
 mod sending;
 pub(crate) mod serving;
+mod snapshots;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -51,6 +52,7 @@ pub(crate) use self::cleaning::CompactionRun;
 use self::comparing::KnownBatches;
 pub use self::consumer_view::ConsumerView;
 use self::current_directory::ReplicaDirectory;
+pub(crate) use self::flushing::LogIsOffline;
 pub use self::inspection::ReplicaDescription;
 use self::moving::HeldFlushes;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
@@ -85,6 +87,7 @@ pub(crate) struct Partition {
     flush_queued: AtomicBool,
     periodic_flush_queued: AtomicBool,
     write_queued: AtomicBool,
+    snapshots_queued: AtomicBool,
     housekeeping_queued: AtomicBool,
     /// Whether a read has found a corrupt index, which `flush_or_release` then rebuilds. It is
     /// atomic because the reader may already hold the lock on `state`.
@@ -115,8 +118,6 @@ struct ReplicaState {
     swaps: u64,
     /// Whether the last compaction ended with an error.
     has_compaction_failed: bool,
-    /// The files of deleted segments whose removal has failed and is retried.
-    unremoved_files: Vec<PathBuf>,
     /// The last [`replicated_offset`](Leader::replicated_offset) that a leader has sent to this replica.
     leaders_replicated_offset: Offset,
     /// The offset after the last record that was appended with acks=0 or acks=1. That record may not be committed yet.
@@ -214,7 +215,6 @@ impl Partition {
                     cuts: 0,
                     swaps: 0,
                     has_compaction_failed: false,
-                    unremoved_files: Vec::new(),
                     acked_end: 0,
                     pending_view: None,
                     epoch_request: None,
@@ -233,6 +233,7 @@ impl Partition {
             flush_queued: AtomicBool::new(false),
             periodic_flush_queued: AtomicBool::new(false),
             write_queued: AtomicBool::new(false),
+            snapshots_queued: AtomicBool::new(false),
             housekeeping_queued: AtomicBool::new(false),
             has_corrupt_index: AtomicBool::new(false),
             copier: CopierSlot::default(),
@@ -361,6 +362,7 @@ impl Partition {
         if std::mem::replace(&mut state.availability, Availability::Closed) != Availability::Online {
             return Ok(None);
         }
+        self.write_last_summaries(&mut state.log)?;
         state.log.begin_close()?;
         Ok(state.log.begin_flush())
     }

@@ -176,7 +176,7 @@ impl Publisher<'_> {
             let over = directory.kept.list(topic).into_iter().filter(|at| !is_needed(at));
             let over: Vec<_> = over.filter_map(|at| directory.kept.take(at)).collect();
             if !over.is_empty() {
-                give_up(&directory.files, &directory.retired, &over);
+                give_up(&directory.files, &directory.removals, &over);
                 self.replicas.core.housekeeping.wake();
             }
         }

@@ -22,8 +22,9 @@ use crate::startup::progress::{OpeningProgress, ProgressReport};
 /// The maximum number of replicas that are recovered and then synced together. It is large enough
 /// to amortize a sync of the whole volume, and small enough to keep all their files open.
 const MAX_TOGETHER: usize = 128;
-/// The minimum number of replicas that a thread recovers as one group, however low the open file limit is.
+/// A thread may recover this many replicas as one group, however low the open file limit is.
 const MIN_TOGETHER: usize = 4;
+const GROUPS_PER_THREAD: usize = 4;
 
 /// Returns how many replicas each recovery thread opens as one group, so that `threads` threads use about half of the
 /// open file limit.
@@ -73,7 +74,9 @@ impl Opening<'_> {
     /// Opens replicas on `threads` threads (`num.recovery.threads.per.data.dir`), including the calling thread. The
     /// results are in the order of `found`, except that corrupt replicas may come earlier.
     pub fn open_all(&self, found: &[PartitionDirectory], threads: usize, together: usize) -> Vec<OpenedReplica> {
-        let groups: Vec<&[PartitionDirectory]> = found.chunks(together).collect();
+        // Replicas differ in size, so each thread takes several groups.
+        let share = if threads > 1 { found.len().div_ceil(threads * GROUPS_PER_THREAD) } else { together };
+        let groups: Vec<&[PartitionDirectory]> = found.chunks(share.clamp(1, together)).collect();
         let bytes = Footprint { topics: 0, partitions: found.len(), replicas: found.len() }.bytes() as usize;
         self.core.config.producer_budget.reduce_borrowable(bytes);
         parallel_map(&groups, threads, |group| self.open_group(group)).into_iter().flatten().collect()

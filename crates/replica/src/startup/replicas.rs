@@ -14,6 +14,7 @@ use crate::bookkeeping::absent::FlushedElsewhere;
 use crate::bookkeeping::found::FoundReplicas;
 use crate::bookkeeping::partitions::PartitionMap;
 use crate::disk::log_memory::LogMemory;
+use crate::disk::removals::Removal;
 use crate::partition::Partition;
 use crate::partition::core::{Core, Directory};
 use crate::replicas::Replicas;
@@ -221,7 +222,7 @@ impl OpenedDirectory {
         for path in retired {
             match KeptPartition::of_path(&path) {
                 Some(kept) => directory.kept.add(kept),
-                None => directory.retired.add(path, core.now()),
+                None => directory.removals.add(Removal::Directory(path), core.now()),
             }
         }
         directory.check_space();

@@ -51,11 +51,10 @@ pub(crate) fn reopen_paused(replicas: &Arc<Replicas>) {
 /// Recovers the logs of a paused directory. Returns false if that has to be retried.
 fn reopen_directory(replicas: &Replicas, paused: &Directory) -> bool {
     let directory = paused.path.display();
-    for queue in [&paused.flushes, &paused.segment_flushes] {
-        queue.stop();
+    paused.stop_threads();
+    for queue in [&paused.flushes, &paused.segment_flushes, &paused.snapshots] {
         drop(queue.take(replicas.core.now()));
     }
-    paused.turns.stop();
     paused.writers.join();
     // A move may have renamed a replica just before the pause.
     let reopened = paused.files.reopen().and_then(|files| files.sync_names().map(|()| files));

@@ -14,6 +14,7 @@ use raftsman_types::WallTime;
 use super::cluster::AT;
 use super::moving_directories::broker::Broker;
 use crate::ReplicaManager;
+use crate::disk::removals::Removal;
 use crate::disk::watch::FlushKind;
 use crate::troubles::Trouble;
 
@@ -105,17 +106,19 @@ fn a_failed_removal_is_reported_until_a_retry_succeeds() {
     let fault = Fault::ErrorFromHere(ErrorKind::PermissionDenied);
     broker.fs.inject(FaultPlan { target: FaultTarget::Write, skip: 0, fault });
     replica.remove_files_due_by(WallTime(i64::MAX));
+    broker.replicas.remove_files();
     for _ in 0..3 {
         assert!(after(&broker, 500).starts_with("retention-failing: node 1 could not remove deleted segments"));
-        replica.remove_deleted_files();
+        broker.replicas.remove_files();
     }
     broker.fs.disarm();
-    broker.replicas.run_housekeeping();
+    after(&broker, 5);
+    broker.replicas.remove_files();
     assert_eq!((deleted().len(), after(&broker, 0).as_str()), (0, ""));
 }
 
 #[test]
-fn blocked_housekeeping_is_reported() {
+fn a_blocked_removal_is_reported() {
     let mut broker = Broker::start();
     // Write the first checkpoint, so that the removal is the next change of the disk.
     assert_eq!(after(&broker, 10), "");
@@ -123,7 +126,7 @@ fn blocked_housekeeping_is_reported() {
     broker.settle();
     let (manager, clock) = (broker.replicas.manager().clone(), broker.clock.clone());
     let (sender, reports) = mpsc::channel();
-    manager.inner.directories[0].retired.add("/a/gone-0.1-delete".into(), manager.core().now());
+    manager.inner.directories[0].removals.add(Removal::Directory("/a/gone-0.1-delete".into()), manager.core().now());
     broker.fs.create_directories(Path::new("/a/gone-0.1-delete")).unwrap();
     broker.fs.pause(0, move || {
         for seconds in [59, 1] {

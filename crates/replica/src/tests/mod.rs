@@ -16,6 +16,7 @@ mod fetchers;
 mod full_disk;
 mod full_disk_retention;
 mod journal;
+mod large_logs;
 mod metadata_changes;
 mod mirrors;
 mod moving_directories;

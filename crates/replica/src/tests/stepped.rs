@@ -10,6 +10,7 @@ use raftsman_rpc::replica as pb;
 
 use crate::background::flusher::JournalRound;
 use crate::background::housekeeping::Housekeeping;
+use crate::background::remover;
 use crate::background::segment_flusher::SegmentRound;
 use crate::background::write_behind::WriteBehind;
 use crate::integrity::io::{Connection, RepairIo};
@@ -53,11 +54,30 @@ impl SteppedReplicas {
         &self.manager
     }
 
+    /// Also does the work that housekeeping queues for the directories' threads.
     pub fn run_housekeeping(&mut self) {
+        self.run_housekeeping_alone();
+        self.remove_files();
+        self.write_snapshots();
+    }
+
+    pub fn run_housekeeping_alone(&mut self) {
         let work = self.manager.core().housekeeping.take();
         self.housekeeping.run(&self.manager.inner, work);
         replace_diverged(&self.manager.inner);
         create_pending(&self.manager.inner);
+    }
+
+    pub fn remove_files(&self) {
+        for directory in self.manager.inner.directories.iter() {
+            while remover::step(self.manager.core(), directory) {}
+        }
+    }
+
+    pub fn write_snapshots(&self) {
+        for directory in self.manager.inner.directories.iter() {
+            directory.snapshots.take(self.manager.core().now()).iter().for_each(|it| it.write_snapshots(directory));
+        }
     }
 
     /// Takes the next step of each journal rotation that is due or in progress. A rotation empties the journal by

@@ -7,7 +7,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_log::dir::{DirectoryError, LogDirectory, QuarantineKind, Quarantined};
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, TopicIdPartition, WallTime};
 
-use crate::disk::retired::RetiredReplicas;
+use crate::disk::removals::{Removal, Removals};
 
 const MAX_QUICK_RETRIES: u32 = 10;
 
@@ -118,12 +118,12 @@ impl Quarantine {
     }
 
     /// Schedules the removal of the first matching entry's files. Returns false if there is no such entry.
-    pub fn release(&self, files: &LogDirectory, retired: &RetiredReplicas, is_match: impl Fn(&Entry) -> bool) -> bool {
+    pub fn release(&self, files: &LogDirectory, removals: &Removals, is_match: impl Fn(&Entry) -> bool) -> bool {
         let mut entries = self.0.lock();
         let Some(index) = entries.iter().position(is_match) else { return false };
         let path = files.quarantine_path(&entries.remove(index).files);
         tracing::info!(path = %path.display(), "removing files from quarantine");
-        retired.add(path, MonotonicTime::default());
+        removals.add(Removal::Directory(path), MonotonicTime::default());
         true
     }
 }

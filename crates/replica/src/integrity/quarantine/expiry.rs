@@ -100,7 +100,7 @@ pub(crate) fn review_quarantine(replicas: &Replicas) {
             || (!is_needed && expiry_of(&replicas.core, &entry) <= core.wall_time());
         // An operator may have removed the directory.
         if (is_due && core.deletion_permit().is_some()) || fs.exists(&path).is_ok_and(|exists| !exists) {
-            directory.quarantine.release(&directory.files, &directory.retired, |it| it.files == entry.files);
+            directory.quarantine.release(&directory.files, &directory.removals, |it| it.files == entry.files);
             core.housekeeping.wake();
         } else {
             directory.quarantine.update(entry);

@@ -108,6 +108,8 @@ impl Plan {
         let mut cluster = Cluster::start(Layout::random(), &settings).await;
         let segment_ms = choose(&["1000", "5000"]);
         cluster.topic_settings = vec![("cleanup.policy", "delete"), ("retention.ms", "-1"), ("segment.ms", segment_ms)];
+        // Small segments get recovery snapshots.
+        cluster.topic_settings.extend((!one_in(3)).then_some(("internal.segment.bytes", "20000")));
         for id in cluster.brokers().into_iter().filter(|_| self.has(Feature::SecondDisks)) {
             cluster.add_log_directory(id).await;
         }
