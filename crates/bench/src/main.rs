@@ -17,6 +17,7 @@ mod floor;
 mod groups;
 mod growth;
 mod idle;
+mod large;
 mod link;
 mod load;
 mod log;
@@ -161,6 +162,8 @@ enum Alone {
         #[arg(long, default_value_t = 30_000, value_parser = count().range(1_000..))]
         partitions: usize,
     },
+    /// Retention, crash recovery, startup, small batches and new replicas at a large scale, next to another binary
+    Large(large::Options),
     /// Speed and CPU of the log alone, next to the bare disk
     Log {
         #[arg(long, default_value_t = 4, value_parser = value_parser!(u64).range(1..=12))]
@@ -267,6 +270,7 @@ fn run_alone(benchmark: Alone) -> Result {
         Alone::Idle { consumers } => idle::run(consumers),
         Alone::Growth { size, scenarios } => growth::run(size, &scenarios),
         Alone::ManyPartitions { partitions } => many_partitions::run(partitions),
+        Alone::Large(options) => large::run(&options),
         Alone::Log { gigabytes, directory, parts } => log::run(gigabytes, &directory, &parts),
         Alone::Security { parts } => security::run(&parts),
         Alone::Replicas { replicas, threads, directory } => replicas::run(replicas, threads, &directory),

@@ -107,6 +107,13 @@ impl ThreadTimes {
         Ok((name.trim().to_owned(), Duration::from_nanos(time)))
     }
 
+    /// The CPU time of the running threads with this name.
+    pub fn named_since(&self, name: &str, before: &ThreadTimes) -> Duration {
+        let comm = |id: &OsString| fs::read_to_string(Path::new("/proc").join(id).join("comm")).unwrap_or_default();
+        let named = self.0.iter().filter(|(id, _)| comm(id).trim() == name);
+        ThreadTimes(named.map(|(id, time)| (id.clone(), *time)).collect()).since(before)
+    }
+
     pub fn since(&self, before: &ThreadTimes) -> Duration {
         let each = self.0.iter().map(|(thread, time)| time.saturating_sub(before.0.get(thread).copied().unwrap_or(0)));
         Duration::from_nanos(each.sum())
@@ -162,18 +169,32 @@ pub fn resident_kib(process_id: u32) -> Option<f64> {
     status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?.split_whitespace().next()?.parse().ok()
 }
 
+const SECTOR_BYTES: u64 = 512;
+
 /// Syncs a directory's file system, and returns the bytes that all processes and the kernel have ever
 /// written to its block device. `None` if it has no such device, as tmpfs.
 pub fn sync_and_count_disk_bytes(directory: &Path) -> Result<Option<u64>> {
-    const SECTOR_BYTES: u64 = 512;
-    let directory = File::open(directory)?;
-    syncfs(&directory)?;
-    let device = directory.metadata()?.dev();
+    syncfs(File::open(directory)?)?;
+    Ok(device_counters(directory)?.map(|counters| counters[6] * SECTOR_BYTES))
+}
+
+/// What all processes and the kernel have ever read from a block device.
+pub struct DiskReads {
+    pub requests: u64,
+    pub bytes: u64,
+}
+
+pub fn disk_reads(directory: &Path) -> Result<DiskReads> {
+    let counters = device_counters(directory)?.ok_or("the temporary directory must be on a disk")?;
+    Ok(DiskReads { requests: counters[0], bytes: counters[2] * SECTOR_BYTES })
+}
+
+/// The fields of the `stat` file of a directory's block device.
+fn device_counters(directory: &Path) -> Result<Option<Vec<u64>>> {
+    let device = fs::metadata(directory)?.dev();
     let stat = PathBuf::from(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device)));
     if !stat.exists() {
         return Ok(None);
     }
-    // Field 7 is the number of written sectors.
-    let sectors: u64 = fs::read_to_string(stat)?.split_whitespace().nth(6).unwrap_or_default().parse()?;
-    Ok(Some(sectors * SECTOR_BYTES))
+    Ok(Some(fs::read_to_string(stat)?.split_whitespace().map(str::parse).collect::<Result<_, _>>()?))
 }

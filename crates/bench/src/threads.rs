@@ -13,7 +13,7 @@ use crate::report::{Result, figure};
 const TOPIC: &str = "threads";
 const PRODUCERS: usize = 16;
 /// The defaults of a machine with 16 cores, and a session that outlasts the overload of a smaller one.
-const SETTINGS: [(&str, &str); 4] = [
+pub const SETTINGS: [(&str, &str); 4] = [
     ("num.network.threads", "8"),
     ("num.io.threads", "8"),
     ("num.replica.fetchers", "4"),
