@@ -10,6 +10,7 @@ use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt};
 use raftsman_env::runtime::multi_thread;
 use raftsman_env::runtime::{Handle, Runtime};
+use raftsman_env::thread::available_parallelism;
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
 
 use crate::clouds::{self, CloudStore, shown};
@@ -32,7 +33,8 @@ const LARGE_OBJECT_BYTES: u64 = 32 << 20;
 /// The time for a whole listing or deletion in a directory.
 const MANY_OBJECTS_DEADLINE: Duration = Duration::from_secs(120);
 
-const THREADS: usize = 2;
+/// A quarter of the cores, but at least two and at most this many, run TLS and signing.
+const MAX_THREADS: usize = 16;
 
 /// The most threads that wait for a directory's disk or for a name server.
 const BLOCKING_THREADS: usize = 32;
@@ -72,7 +74,8 @@ impl ObjectBucket {
                 (Store::Cloud(store), secrets)
             }
         };
-        let runtime = multi_thread("bucket", THREADS)
+        let threads = (available_parallelism().unwrap_or(1) / 4).clamp(2, MAX_THREADS);
+        let runtime = multi_thread("bucket", threads)
             .max_blocking_threads(BLOCKING_THREADS)
             .build()
             .map_err(|error| InvalidBucket(format!("cannot start the threads for object storage: {error}")))?;

@@ -33,6 +33,20 @@ pub(crate) fn budgets(settings: &Settings, limit: Option<usize>) -> Result<Memor
     })
 }
 
+/// The size of each log directory's journal. The larger it is, the less often each log is written. The batches in it are
+/// also pending appends, and crash recovery replays them.
+///
+/// # Errors
+/// The setting is out of range.
+pub(crate) fn journal_bytes(
+    settings: &Settings,
+    budgets: &MemoryBudgets,
+    directories: usize,
+) -> Result<u64, ConfigError> {
+    let derived = (budgets.pending_appends / directories.max(1)).clamp(64 << 20, 512 << 20);
+    Ok(settings.given_number(node::LOG_JOURNAL_BYTES)?.unwrap_or(derived as u64))
+}
+
 /// Warns if the budgets of the features that this node runs can exceed its memory.
 pub(crate) fn check_budgets(config: &ServerConfig, budgets: &MemoryBudgets) {
     let has_bucket = config.settings.flag(node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
@@ -90,10 +104,23 @@ mod tests {
 
     #[test]
     fn the_memory_for_batches_grows_with_a_large_machine() {
-        for (gib, expected) in [(1, [32, 32, 32]), (8, [64, 64, 256]), (128, [256, 512, 512]), (999, [1024, 1024, 512])]
+        for (gib, expected) in
+            [(1, [32, 32, 32]), (8, [64, 128, 256]), (128, [256, 1024, 512]), (999, [1024, 1024, 512])]
         {
             let MemoryBudgets { recent_batches, pending_appends, replication, .. } = with(&[], gib << 10);
             assert_eq!([recent_batches, pending_appends, replication].map(|bytes| bytes / MIB), expected);
+        }
+    }
+
+    #[test]
+    fn the_journal_and_the_dedupe_buffer_grow_with_a_large_machine() {
+        let no_settings = Settings::gather(None, &[], std::iter::empty()).unwrap().0;
+        for (gib, directories, expected) in
+            [(1, 1, [64, 64]), (4, 1, [64, 128]), (16, 1, [256, 512]), (16, 8, [64, 512]), (256, 1, [512, 2047])]
+        {
+            let budgets = with(&[], gib << 10);
+            let journal = journal_bytes(&no_settings, &budgets, directories).unwrap() as usize;
+            assert_eq!([journal, budgets.compaction].map(|bytes| bytes / MIB), expected, "{gib} GiB");
         }
     }
 

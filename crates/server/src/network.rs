@@ -157,6 +157,14 @@ pub(crate) fn io_threads(settings: &Settings, machine: Machine) -> Result<usize,
     Ok(given.unwrap_or(machine.cores / 2).clamp(1, node::MAX_IO_THREADS))
 }
 
+/// The threads that open each log directory's replicas. They mostly wait for the disk, and have the machine to themselves.
+///
+/// # Errors
+/// The setting is out of range.
+pub(crate) fn recovery_threads(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
+    Ok(settings.given_number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?.unwrap_or(machine.cores.clamp(2, 16)))
+}
+
 /// The connection limit. It is at most half of the file descriptor limit, because logs and other files need the rest.
 fn max_connections(settings: &Settings, machine: Machine) -> Result<usize, ConfigError> {
     let key = node::MAX_CONNECTIONS;

@@ -8,6 +8,7 @@ use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::sync::{Mutex, RwLock};
+use raftsman_env::thread::available_parallelism;
 use raftsman_env::time::{Instant, timeout_at};
 use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, PartitionDelta, ShardBytes};
 use raftsman_protocol::Str;
@@ -23,8 +24,8 @@ use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;
 
-/// The maximum number of coordinator partitions that are loaded from their logs concurrently.
-const MAX_CONCURRENT_LOADS: usize = 2;
+/// Half of the cores, but at least two and at most this many, load coordinator partitions from their logs.
+const MAX_CONCURRENT_LOADS: usize = 32;
 /// How long a request waits if the coordinator's internal topic does not exist yet, or its partition has no leader.
 const CREATION_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits for this broker to become the coordinator. A client may learn of the election before the
@@ -95,7 +96,7 @@ impl<M: Machine> Runtime<M> {
             timer: Timer::new(),
             stopped: Notify::new(),
             shards_changed: Notify::new(),
-            loads: Semaphore::new(MAX_CONCURRENT_LOADS),
+            loads: Semaphore::new((available_parallelism().unwrap_or(1) / 2).clamp(2, MAX_CONCURRENT_LOADS)),
             failed_loads: Failures::default(),
             message_max_bytes: config.message_max_bytes,
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),

@@ -12,13 +12,9 @@ pub(crate) struct KeyOffsets {
     max_keys: usize,
 }
 
-/// A 24-byte slot of the hash table. A free slot is all zeros.
-#[derive(Debug, Clone, Copy, Default)]
-struct KeySlot {
-    hash: [u64; 2],
-    /// The offset of the key's newest record plus one, so that 0 can mark a free slot.
-    next_offset: i64,
-}
+/// A key's hash, and the offset of its newest record plus one. A free slot is all zeros. `vec!` allocates such tuples
+/// without writing them, so a log with few keys takes little memory, however many records it has.
+type KeySlot = ([u64; 2], Offset);
 
 const SLOT_BYTES: usize = size_of::<KeySlot>();
 
@@ -27,7 +23,8 @@ impl KeyOffsets {
     /// `max_records` keys.
     pub(crate) fn new(bytes: usize, load_factor: f64, max_records: u64, hash_key: &[u8; 16]) -> KeyOffsets {
         let load_factor = load_factor.clamp(0.1, 0.95);
-        let wanted = (max_records as f64 / load_factor).min((bytes / SLOT_BYTES) as f64) as usize;
+        // One more slot makes up for rounding, which would leave the last key to another pass.
+        let wanted = ((max_records as f64 / load_factor).ceil() + 1.0).min((bytes / SLOT_BYTES) as f64) as usize;
         // Linear probing stops only at a free slot, so at least one slot must always stay free.
         let count = wanted.max(16);
         KeyOffsets {
@@ -47,17 +44,17 @@ impl KeyOffsets {
                 return false;
             }
             self.keys += 1;
-            self.slots[at].hash = self.hash(key);
+            self.slots[at].0 = self.hash(key);
         }
-        let slot = &mut self.slots[at];
-        slot.next_offset = slot.next_offset.max(offset + 1);
+        let (_, next_offset) = &mut self.slots[at];
+        *next_offset = (offset + 1).max(*next_offset);
         true
     }
 
     /// Returns the offset of the key's newest record, if the key was added.
     pub(crate) fn newest(&self, key: &[u8]) -> Option<Offset> {
         let (at, is_new) = self.find(key);
-        (!is_new).then(|| self.slots[at].next_offset - 1)
+        (!is_new).then(|| self.slots[at].1 - 1)
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -75,11 +72,11 @@ impl KeyOffsets {
         let count = self.slots.len();
         let mut at = ((u128::from(hash[0]) * count as u128) >> 64) as usize;
         loop {
-            let slot = &self.slots[at];
-            if slot.next_offset == 0 {
+            let (stored, next_offset) = self.slots[at];
+            if next_offset == 0 {
                 return (at, true);
             }
-            if slot.hash == hash {
+            if stored == hash {
                 return (at, false);
             }
             at = if at + 1 == count { 0 } else { at + 1 };
@@ -110,6 +107,14 @@ mod tests {
         assert!(KeyOffsets::new(1 << 30, 0.9, 1_000, &[1; 16]).slots.len() < 1_200);
         let mut tiny = KeyOffsets::new(0, 0.9, 0, &[1; 16]);
         assert!(tiny.put(b"a", 0), "some room there always is, or a pass would get nowhere");
+    }
+
+    #[test]
+    fn distinct_keys_fit_into_a_table_for_their_number() {
+        for records in [17, 100, 1_001, 9_999u32] {
+            let mut keys = KeyOffsets::new(1 << 30, 0.9, records.into(), &[1; 16]);
+            assert!((0..records).all(|i| keys.put(&i.to_be_bytes(), i.into())), "{records}");
+        }
     }
 
     proptest! {

@@ -5,8 +5,8 @@ use raftsman_config::{Endpoint, ServerConfig, join_host_port};
 use raftsman_settings::node;
 
 use super::share_groups::{min_insync_replicas, replication_factor};
-use crate::memory::{budgets, memory_limit};
-use crate::network::{Machine, io_threads, replica_fetchers};
+use crate::memory::{budgets, journal_bytes, memory_limit};
+use crate::network::{Machine, io_threads, recovery_threads, replica_fetchers};
 
 /// The effective values that DescribeConfigs must return for settings that are derived from the machine, from other
 /// settings or from a limit, and so equal neither the configured value nor the default.
@@ -48,10 +48,15 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         (node::METADATA_LOG_DIR.name(), config.metadata_log_dir.display().to_string()),
     ];
     let derived = unless_given.into_iter().filter(|(name, _)| config.settings.keys().all(|(given, _)| given != *name));
-    let fetchers = replica_fetchers(&config.settings, Machine::detect());
-    let fetchers = fetchers.map(|count| (node::NUM_REPLICA_FETCHERS.name(), count.to_string()));
-    let writers = io_threads(&config.settings, Machine::detect());
-    let writers = writers.map(|count| (node::NUM_IO_THREADS.name(), count.to_string()));
+    let threads = [
+        (node::NUM_REPLICA_FETCHERS.name(), replica_fetchers(&config.settings, Machine::detect())),
+        (node::NUM_IO_THREADS.name(), io_threads(&config.settings, Machine::detect())),
+        (node::NUM_RECOVERY_THREADS_PER_DATA_DIR.name(), recovery_threads(&config.settings, Machine::detect())),
+    ];
+    let threads = threads.into_iter().filter_map(|(name, count)| Some((name, count.ok()?.to_string())));
+    let journal = budgets(&config.settings, memory_limit())
+        .and_then(|budgets| journal_bytes(&config.settings, &budgets, config.log_dirs.len()))
+        .map(|bytes| (node::LOG_JOURNAL_BYTES.name(), bytes.to_string()));
     let memory = budgets(&config.settings, memory_limit()).into_iter().flat_map(|budgets| {
         [
             (node::QUEUED_MAX_RESPONSE_BYTES.name(), budgets.responses),
@@ -61,7 +66,7 @@ pub(crate) fn in_force(config: &ServerConfig, network: &NetworkConfig) -> BTreeM
         ]
     });
     let memory = memory.map(|(name, value)| (name, value.to_string()));
-    always.into_iter().chain(share_topic).chain(fetchers).chain(writers).chain(memory).chain(derived).collect()
+    always.into_iter().chain(share_topic).chain(threads).chain(journal).chain(memory).chain(derived).collect()
 }
 
 fn list(entries: impl Iterator<Item = String>) -> String {

@@ -31,8 +31,8 @@ use crate::directories::Directories;
 use crate::initial_controllers::initial_controllers;
 use crate::layout::METADATA_DIRECTORY;
 use crate::logging;
-use crate::memory::{budgets, memory_limit};
-use crate::network::{Machine, controller_listener, io_threads, network, replica_fetchers};
+use crate::memory::{budgets, journal_bytes, memory_limit};
+use crate::network::{Machine, controller_listener, io_threads, network, recovery_threads, replica_fetchers};
 use crate::node_security::NodeSecurity;
 use crate::users::{initial_users, token_key};
 
@@ -48,7 +48,7 @@ pub(crate) fn broker_config(
 ) -> Result<BrokerConfig, ConfigError> {
     let settings = &config.settings;
     let network = network(settings, Machine::detect())?;
-    let selector = settings.get(node::REPLICA_SELECTOR_CLASS).unwrap_or_default();
+    let memory = budgets(settings, memory_limit())?;
     Ok(BrokerConfig {
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
@@ -72,7 +72,7 @@ pub(crate) fn broker_config(
         heartbeat_interval_ms: settings.number(node::BROKER_HEARTBEAT_INTERVAL_MS)?,
         cleaner: cleaner(settings)?,
         replica_lag_time_max_ms: settings.number(node::REPLICA_LAG_TIME_MAX_MS)?,
-        journal_bytes: settings.number(node::LOG_JOURNAL_BYTES)?,
+        journal_bytes: journal_bytes(settings, &memory, config.log_dirs.len())?,
         reserved_bytes: settings.number(node::LOG_DIRS_RESERVED_BYTES)?,
         auto_create_topics: settings.flag(node::AUTO_CREATE_TOPICS_ENABLE),
         num_partitions: settings.number(node::NUM_PARTITIONS)?,
@@ -80,13 +80,13 @@ pub(crate) fn broker_config(
         min_insync_replicas: settings.number(node::MIN_INSYNC_REPLICAS)?,
         message_max_bytes: settings.number(node::MESSAGE_MAX_BYTES)?,
         fetch_max_bytes: settings.number(node::FETCH_MAX_BYTES)?,
-        reads_from_nearest: selector.trim().ends_with(RACK_AWARE_SELECTOR),
+        reads_from_nearest: reads_from_nearest(settings),
         max_fetch_sessions: settings.number(node::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS)?,
         quota_window: quota_window(settings, node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS)?,
         fetchers: replica_fetchers(settings, Machine::detect())?,
         scales_fetchers: !settings.is_given(node::NUM_REPLICA_FETCHERS),
         io_threads: io_threads(settings, Machine::detect())?,
-        recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
+        recovery_threads: recovery_threads(settings, Machine::detect())?,
         catch_up_bytes: settings.number(node::REPLICA_FETCH_MAX_BYTES)?,
         log_retention_check_interval: interval(settings, node::LOG_RETENTION_CHECK_INTERVAL_MS),
         producer_id_check_interval: interval(settings, node::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
@@ -99,7 +99,7 @@ pub(crate) fn broker_config(
         lag_groups: name_filter(settings, node::METRICS_LAG_GROUP_INCLUDE, node::METRICS_LAG_GROUP_EXCLUDE)?,
         lag_topics: name_filter(settings, node::METRICS_LAG_TOPIC_INCLUDE, node::METRICS_LAG_TOPIC_EXCLUDE)?,
         serves_schemas: config.registry.is_some(),
-        memory: budgets(settings, memory_limit())?,
+        memory,
         zero_copy: Arc::default(),
         budgets: Default::default(),
         conditions: Default::default(),
@@ -110,6 +110,10 @@ pub(crate) fn broker_config(
         stores: Some(security.certificates.stores(config)),
         remote: None,
     })
+}
+
+fn reads_from_nearest(settings: &Settings) -> bool {
+    settings.get(node::REPLICA_SELECTOR_CLASS).unwrap_or_default().trim().ends_with(RACK_AWARE_SELECTOR)
 }
 
 fn listeners(config: &ServerConfig, security: &NodeSecurity) -> Result<Vec<ListenerConfig>, ConfigError> {

@@ -25,7 +25,8 @@ settings! {
          less is free."
     LOG_JOURNAL_BYTES: i64 = "log.journal.bytes", long(0), "67108864", AtStart, Live WhereSet, Raftsman;
         "Maximum size of each log directory's journal, a write-ahead log that flushes small batches of all \
-         partitions in one write. With 0, each partition is flushed separately."
+         partitions in one write. With 0, each partition is flushed separately. By default the journals share 1/64 of \
+         the memory, with 64 to 512 MiB each."
     LOG_DIR_FAILURE_TIMEOUT_MS: i64 = "log.dir.failure.timeout.ms", long(1), "30000", AtStart, Idle, Kafka;
         "Time after which a broker shuts down if it cannot report a failed log directory to the controller."
     CORDONED_LOG_DIRS: CordonedLogDirs = "cordoned.log.dirs", LIST, "", Running, Live, Kafka;
@@ -102,10 +103,11 @@ settings! {
     BACKGROUND_THREADS: i32 = "background.threads", int(1), "10", NotYet, Idle, Kafka;
         "Threads for background tasks."
     NUM_IO_THREADS: i32 = "num.io.threads", int(1), "8", Running, Live, Kafka;
-        "Number of threads that write large appends to segments in each log directory, including the thread that syncs \
+        "Number of threads that write to the segments of each log directory, including the thread that syncs \
          the segments. The maximum is 16. By default there is one for every two CPU cores."
     NUM_RECOVERY_THREADS_PER_DATA_DIR: i32 = "num.recovery.threads.per.data.dir", int(1), "2", NotYet, Live, Kafka;
-        "Threads per log directory that load logs at startup and recover them after an unclean shutdown."
+        "Threads per log directory that load logs at startup and recover them after an unclean shutdown. By default \
+         there is one for each CPU core, from 2 to 16."
     REQUEST_TIMEOUT_MS: i32 = "request.timeout.ms", INT, "30000", AtStart, Idle, Kafka;
         "Timeout for requests that the node sends."
     INITIAL_BROKER_REGISTRATION_TIMEOUT_MS: i32 = "initial.broker.registration.timeout.ms",

@@ -9,7 +9,8 @@ settings! {
     LOG_CLEANER_THREADS: i32 = "log.cleaner.threads", int(0), "1", Running, Live, Kafka;
         "Threads that compact logs."
     LOG_CLEANER_DEDUPE_BUFFER_SIZE: i64 = "log.cleaner.dedupe.buffer.size", LONG, "134217728", Running, Live, Kafka;
-        "Total memory for key deduplication during log compaction. The default is lower with less than 2 GiB of memory."
+        "Total memory for key deduplication during log compaction. The default is lower with less than 2 GiB of memory, \
+         and 1/32 of the memory above 4 GiB, up to 2 GiB."
     LOG_CLEANER_IO_BUFFER_SIZE: i32 = "log.cleaner.io.buffer.size", int(0), "524288", Running, Live, Kafka;
         "Total memory for I/O buffers during log compaction."
     LOG_CLEANER_IO_BUFFER_LOAD_FACTOR: f64 = "log.cleaner.io.buffer.load.factor", DOUBLE, "0.9", Running, Live, Kafka;
