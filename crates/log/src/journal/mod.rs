@@ -21,7 +21,7 @@ pub(crate) use generation::Generation;
 pub(crate) use head::{Head, JournalFiles};
 pub(crate) use replay::JournalContent;
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -74,7 +74,8 @@ struct OtherFile {
 }
 
 /// Maps each partition with entries in a journal file to the lowest segment base offset of those entries.
-type Partitions = BTreeMap<TopicIdPartition, Offset>;
+/// Each flush of a log looks it up, and a tree would cost several cache misses.
+type Partitions = HashMap<TopicIdPartition, Offset>;
 
 #[derive(Debug, Default)]
 struct Queue {
@@ -286,7 +287,9 @@ impl Journal {
             self.write_to(&mut active, std::mem::replace(&mut other.file, full));
             other.is_free = false;
         }
-        Ok(self.queue.lock().previous.keys().copied().collect())
+        let mut partitions = Vec::from_iter(self.queue.lock().previous.keys().copied());
+        partitions.sort_unstable();
+        Ok(partitions)
     }
 
     fn write_to(&self, active: &mut Option<JournalFile>, file: JournalFile) {
