@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use raftsman_types::{MonotonicTime, Offset};
 
+use crate::catch_up_size::CatchUpSize;
+
 /// Unacknowledged records occupy the window for at most this long, so that a slow or lost ack cannot block other
 /// subscriptions.
 const COUNTED_FOR: Duration = Duration::from_millis(100);
@@ -28,9 +30,9 @@ const CHECKED_PER_TICK: usize = 256;
 /// partition, one more byte may be sent beyond the window, so that the follower catches up at any produce rate.
 #[derive(Debug)]
 pub struct CatchUpWindow {
-    size: usize,
-    /// The size and send time of each unacknowledged chunk of records, keyed by subscription and end offset.
-    unacked: BTreeMap<(u32, Offset), (usize, MonotonicTime)>,
+    size: CatchUpSize,
+    /// Keyed by subscription and end offset.
+    unacked: BTreeMap<(u32, Offset), Chunk>,
     unacked_bytes: usize,
     earned_bytes: usize,
     /// Bytes sent since the last append to any of the follower's partitions.
@@ -44,10 +46,18 @@ pub struct CatchUpWindow {
     turn: (u32, usize),
 }
 
+#[derive(Debug)]
+struct Chunk {
+    bytes: usize,
+    sent: MonotonicTime,
+    /// Whether the window had space for the chunk. Otherwise its delay says nothing about the window's size.
+    has_fit: bool,
+}
+
 impl CatchUpWindow {
-    pub fn new(bytes: usize) -> CatchUpWindow {
+    pub fn new(min_bytes: usize) -> CatchUpWindow {
         CatchUpWindow {
-            size: bytes.max(1),
+            size: CatchUpSize::new(min_bytes.max(1)),
             unacked: BTreeMap::new(),
             unacked_bytes: 0,
             earned_bytes: 0,
@@ -60,7 +70,7 @@ impl CatchUpWindow {
 
     /// Whether more records may be sent. A single send may exceed the space that is left in the window.
     pub fn is_open(&self) -> bool {
-        self.unacked_bytes < self.size || self.earned_bytes > 0 || self.quiet_bytes >= QUIET_FROM_BYTES
+        self.unacked_bytes < self.size.bytes() || self.earned_bytes > 0 || self.quiet_bytes >= QUIET_FROM_BYTES
     }
 
     /// Records an append to one of the follower's partitions. `is_behind` is whether the follower is catching up in
@@ -79,21 +89,22 @@ impl CatchUpWindow {
         let earned = self.earned_bytes.min(bytes);
         self.earned_bytes -= earned;
         if bytes > earned {
-            self.unacked.entry((subscription, next_offset)).or_insert((0, now)).0 += bytes - earned;
+            let chunk = Chunk { bytes: 0, sent: now, has_fit: self.unacked_bytes < self.size.bytes() };
+            self.unacked.entry((subscription, next_offset)).or_insert(chunk).bytes += bytes - earned;
             self.unacked_bytes += bytes - earned;
         }
     }
 
     /// Frees the window space of the records below `offset`, which the follower has acknowledged.
-    pub fn on_ack(&mut self, subscription: u32, offset: Offset) {
+    pub fn on_ack(&mut self, subscription: u32, offset: Offset, now: impl Fn() -> MonotonicTime) {
         let acked = self.unacked.extract_if((subscription, Offset::MIN)..=(subscription, offset), |_, _| true);
-        self.unacked_bytes -= acked.map(|(_, (bytes, _))| bytes).sum::<usize>();
+        self.unacked_bytes -= acked.map(|(_, chunk)| chunk.end(&mut self.size, now())).sum::<usize>();
     }
 
     /// Queues a subscription that has more catch-up records to send.
     pub fn wait(&mut self, subscription: u32) {
         match self.turn {
-            (last, bytes) if last == subscription && (1..self.size).contains(&bytes) => {
+            (last, bytes) if last == subscription && (1..self.size.bytes()).contains(&bytes) => {
                 self.waiting.push_front(subscription)
             }
             _ => self.waiting.push_back(subscription),
@@ -130,10 +141,20 @@ impl CatchUpWindow {
     /// `CHECKED_PER_TICK` waiting subscriptions, or all of them after [`check_all`](Self::check_all). The caller checks
     /// for each whether acks=all producers now depend on the follower catching up.
     pub fn tick(&mut self, now: MonotonicTime) -> impl Iterator<Item = u32> + '_ {
-        let expired = self.unacked.extract_if(.., |_, (_, sent)| now.since(*sent) >= COUNTED_FOR);
-        self.unacked_bytes -= expired.map(|(_, (bytes, _))| bytes).sum::<usize>();
+        let expired = self.unacked.extract_if(.., |_, chunk| now.since(chunk.sent) >= COUNTED_FOR);
+        self.unacked_bytes -= expired.map(|(_, chunk)| chunk.end(&mut self.size, now)).sum::<usize>();
         let checked = if std::mem::take(&mut self.checks_all) { usize::MAX } else { CHECKED_PER_TICK };
         self.waiting.drain(..self.waiting.len().min(checked))
+    }
+}
+
+impl Chunk {
+    /// Reports the chunk's delay to `size`, and returns the bytes that become free.
+    fn end(self, size: &mut CatchUpSize, now: MonotonicTime) -> usize {
+        if self.has_fit {
+            size.on_ack(self.bytes, now.since(self.sent));
+        }
+        self.bytes
     }
 }
 
@@ -159,12 +180,22 @@ mod tests {
     fn only_acks_of_the_same_subscription_make_space() {
         let mut window = CatchUpWindow::new(1000);
         assert_eq!(fill(&mut window, 0), 10);
-        window.on_ack(0, 10);
-        window.on_ack(2, 10);
-        window.on_ack(1, Offset::MIN);
+        window.on_ack(0, 10, || at(20));
+        window.on_ack(2, 10, || at(20));
+        window.on_ack(1, Offset::MIN, || at(20));
         assert!(!window.is_open());
-        window.on_ack(1, 3);
+        window.on_ack(1, 3, || at(20));
         assert_eq!(fill(&mut window, 10), 3);
+    }
+
+    #[test]
+    fn the_window_grows_if_more_records_are_acknowledged_as_quickly() {
+        let (mut window, mut offset) = (CatchUpWindow::new(1000), 0);
+        for _ in 0..15 {
+            offset += fill(&mut window, offset);
+            window.on_ack(1, offset, || at(5));
+        }
+        assert!(fill(&mut window, offset) > 40);
     }
 
     #[test]
@@ -221,7 +252,7 @@ mod tests {
         for offset in 0..8 {
             let subscription = window.next_waiting().unwrap();
             window.sent(subscription, offset, 100, at(0));
-            window.on_ack(subscription, offset);
+            window.on_ack(subscription, offset, || at(20));
             window.wait(subscription);
             served.push(subscription);
         }

@@ -31,6 +31,7 @@
 mod allowances;
 mod catch_up_pause;
 pub mod catch_up_quota;
+mod catch_up_size;
 mod catch_up_window;
 pub mod contact;
 mod credit_window;

@@ -69,11 +69,10 @@ fn remove_copy(cluster: &ProcessCluster) -> Result {
 fn reassign(cluster: &ProcessCluster, replicas: &[i32]) -> Result {
     let at = |partition| TopicPartition { topic: BULK.into(), partition };
     let wanted = Vec::from_iter((0..PARTITIONS as i32).map(|partition| (at(partition), Some(replicas.to_vec()))));
-    Ok(cluster.tools().ask(async |client| {
-        client.alter_reassignments(&wanted).await?.into_values().collect::<Result<(), _>>()?;
-        while !client.list_reassignments().await?.is_empty() {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        Ok(())
-    })?)
+    let tools = cluster.tools();
+    tools.ask(async |client| client.alter_reassignments(&wanted).await?.into_values().collect::<Result<(), _>>())?;
+    while !tools.describe(BULK)?.iter().all(|it| it.replicas == replicas && it.isr.len() == replicas.len()) {
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    Ok(())
 }

@@ -210,7 +210,7 @@ impl<O: StreamOwner + TicksStreams<Self>> SendStream<O> {
         let Some(partition) = self.partition(subscription) else { return };
         let counted = partition.acked(self.key(subscription), ack);
         let mut state = self.state.lock();
-        state.catch_up.on_ack(subscription, counted);
+        state.catch_up.on_ack(subscription, counted, || self.owner.now());
         let is_behind = state.subscriptions.get(&subscription).is_some_and(|entry| entry.is_behind);
         let can_serve_next = state.catch_up.can_serve_next();
         drop(state);

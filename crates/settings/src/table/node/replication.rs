@@ -18,8 +18,8 @@ settings! {
     REPLICA_FETCH_BACKOFF_MS: i32 = "replica.fetch.backoff.ms", int(0), "1000", AtStart, Idle, Kafka;
         "Backoff of a follower after a failed fetch."
     REPLICA_FETCH_MAX_BYTES: i32 = "replica.fetch.max.bytes", int(0), "1048576", AtStart, Live, Kafka;
-        "Maximum unacknowledged bytes that a leader sends to a lagging follower while clients produce. Higher values \
-         speed up catch-up but increase client latency."
+        "Unacknowledged bytes that a leader may always send to a lagging follower while clients produce. A fast \
+         follower gets more. Higher values speed up catch-up but increase client latency."
     REPLICA_FETCH_MIN_BYTES: i32 = "replica.fetch.min.bytes", INT, "1", AtStart, Idle, Kafka;
         "Bytes that a leader waits for before it responds to a follower."
     REPLICA_FETCH_RESPONSE_MAX_BYTES: i32 = "replica.fetch.response.max.bytes",
