@@ -90,7 +90,7 @@ pub(crate) struct Segment {
     created: WallTime,
     /// The seed for the roll jitter (`segment.jitter.ms`). It differs between logs.
     jitter_seed: u32,
-    /// Whether the indexes were rebuilt, so that the index files on disk may be stale.
+    /// Whether the indexes were rebuilt or written early, so that the index files on disk may be stale.
     index_is_new: bool,
 }
 

@@ -113,6 +113,8 @@ impl Segment {
     /// Writes the buffered index entries, and describes the whole segment, which ends at offset `end`. The result has
     /// no checksums until [`SegmentPrefix::complete`].
     pub(crate) fn prefix(&mut self, storage: &LogStorage, end: Offset) -> Result<SegmentPrefix, StorageError> {
+        // Closing the log has to sync the files, in case the prefix is never completed.
+        self.index_is_new = true;
         self.write_pending(storage)?;
         let lengths = [self.offset_index.len() * OffsetEntry::BYTES, self.time_index.len() * TimeEntry::BYTES];
         Ok(SegmentPrefix {
