@@ -50,7 +50,7 @@ pub struct CatchUpWindow {
 struct Chunk {
     bytes: usize,
     sent: MonotonicTime,
-    /// Whether the window had space for the chunk. Otherwise its delay says nothing about the window's size.
+    /// Whether the window applied, and had space for the chunk. Otherwise its delay says nothing about the window's size.
     has_fit: bool,
 }
 
@@ -89,7 +89,8 @@ impl CatchUpWindow {
         let earned = self.earned_bytes.min(bytes);
         self.earned_bytes -= earned;
         if bytes > earned {
-            let chunk = Chunk { bytes: 0, sent: now, has_fit: self.unacked_bytes < self.size.bytes() };
+            let has_fit = self.unacked_bytes < self.size.bytes() && self.quiet_bytes < QUIET_FROM_BYTES;
+            let chunk = Chunk { bytes: 0, sent: now, has_fit };
             self.unacked.entry((subscription, next_offset)).or_insert(chunk).bytes += bytes - earned;
             self.unacked_bytes += bytes - earned;
         }
