@@ -271,8 +271,8 @@ impl Log {
     }
 
     /// Schedules the removal of `.deleted` files that an earlier process has left.
-    pub(super) fn resume_deletions<'a>(&mut self, files: impl Iterator<Item = &'a DirectoryEntry>, now: WallTime) {
-        let paths = files.map(|file| vec![self.storage.directory.join(&file.name)]);
+    pub(super) fn resume_deletions(&mut self, files: &[&DirectoryEntry], now: WallTime) {
+        let paths = files.iter().map(|file| vec![self.storage.directory.join(&file.name)]);
         self.deleted.extend(paths.map(|paths| DeletedFiles { paths, due: now }));
     }
 

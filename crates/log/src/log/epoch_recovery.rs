@@ -111,7 +111,7 @@ fn agrees(storage: &LogStorage, stored: &EpochCache, loaded: &LoadedSegments) ->
     for offset in offsets {
         let i = loaded.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
         let Some(segment) = loaded.segments.get(i).filter(|_| (first..upto).contains(&offset)) else { continue };
-        if !segment.is_summarized && !agrees_at(storage, stored, segment, offset)? {
+        if !segment.is_summarized() && !agrees_at(storage, stored, segment, offset)? {
             tracing::warn!(log = %storage.directory.display(), offset, "leader-epoch-checkpoint and a batch have different leader epochs");
             return Ok(false);
         }

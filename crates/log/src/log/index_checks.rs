@@ -37,7 +37,7 @@ impl Log {
             if segment.needs_transaction_index || (is_current && !segment.is_incomplete) {
                 continue;
             }
-            if segment.is_summarized && !segment.is_known_corrupt() {
+            if segment.is_summarized() && !segment.is_known_corrupt() {
                 is_kafkas = None;
                 continue;
             }

@@ -219,7 +219,8 @@ impl Log {
         if stored_id.is_none() && topic_id != TopicId::ZERO {
             side_files.write_topic_id(&storage, topic_id)?;
         }
-        let files = remove_leftovers(&storage, &entries, &evidence)?;
+        let removed_later = postponed_removals(&storage, &entries)?;
+        let files = remove_leftovers(&storage, &entries, &evidence, &removed_later)?;
         side_files.on_written(rewrite_rolled_files(&storage, &evidence)?);
         let loader = SegmentLoader {
             storage: &storage,
@@ -274,7 +275,7 @@ impl Log {
         log.storage.fs = fs;
         log.rewrite_batches(evidence.synced_end())?;
         log.restore_start(&entries, &evidence, now)?;
-        log.resume_deletions(entries.iter().filter(|entry| is_large_deleted_segment(entry)), now);
+        log.resume_deletions(&removed_later, now);
         Ok((log, recovery))
     }
 
@@ -407,6 +408,7 @@ fn remove_leftovers(
     storage: &LogStorage,
     entries: &[DirectoryEntry],
     evidence: &Evidence,
+    removed_later: &[&DirectoryEntry],
 ) -> Result<BTreeMap<Offset, u64>, StorageError> {
     let mut deleted = evidence.segments.clone();
     let segments = deleted.split_off(&evidence.deleted_below());
@@ -418,16 +420,25 @@ fn remove_leftovers(
         let index_of = [".index", ".timeindex", ".txnindex"].iter().find_map(|suffix| base_offset_of(name, suffix));
         let orphan = index_of.is_some_and(|base| !segments.contains_key(&base));
         let left_over = [TEMPORARY_SUFFIX, ".deleted"].iter().any(|suffix| name.ends_with(suffix));
-        if (orphan || left_over) && is_replica_file(entry) && !is_large_deleted_segment(entry) {
+        if (orphan || left_over) && is_replica_file(entry) && removed_later.binary_search(&entry).is_err() {
             remove_if_exists(&*storage.fs, &storage.directory.join(name))?;
         }
     }
     Ok(segments)
 }
 
-/// Removing a file of 1 GiB can take a second, so opening leaves large files to [`Log::take_due_deletions`].
-fn is_large_deleted_segment(entry: &DirectoryEntry) -> bool {
-    entry.length > 1 << 19 && base_offset_of(&entry.name, ".log.deleted").is_some()
+/// Removing a file of 1 GiB can take a second, so opening leaves large deleted segments to [`Log::take_due_deletions`],
+/// unless recovery or clients may need their space.
+fn postponed_removals<'a>(
+    storage: &LogStorage,
+    entries: &'a [DirectoryEntry],
+) -> Result<Vec<&'a DirectoryEntry>, StorageError> {
+    const MIN_FILE_BYTES: u64 = 512 << 10;
+    const MIN_FREE_BYTES: u64 = 2 << 30;
+    let deleted = entries.iter().filter(|entry| base_offset_of(&entry.name, ".log.deleted").is_some());
+    let large = Vec::from_iter(deleted.filter(|entry| entry.length > MIN_FILE_BYTES));
+    let free_bytes = || storage.fs.space(&storage.directory).context("measure", &storage.directory).map(|it| it.free);
+    Ok(if large.is_empty() || free_bytes()? < MIN_FREE_BYTES { Vec::new() } else { large })
 }
 
 /// Checks the symbolic links among a log's files. Fails on a dangling link, which recovery would mistake for a corrupt

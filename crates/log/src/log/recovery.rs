@@ -215,7 +215,7 @@ impl SegmentLoader<'_> {
             end_is_certain: next_base.is_some(),
             next_epoch: None,
             epochs: match (self.epochs, loaded.segments.last()) {
-                (epochs, Some(last)) if last.is_summarized => epochs,
+                (epochs, Some(last)) if last.is_summarized() => epochs,
                 // Do not trust `leader-epoch-checkpoint` if the previous segment's last batch already contradicts it.
                 (Some(epochs), Some(last)) if !agrees_at(self.storage, epochs, last, base_offset - 1)? => None,
                 // If that batch is lost, nothing shows whether the file is current.

@@ -2,7 +2,7 @@
 //!
 //! `segment-summaries` has what loading each segment would find out. A summary applies only while the segment's files
 //! keep their lengths and modification times, and its offsets their leader epochs. Startup therefore still checks every
-//! segment that a program has changed, and still finds missing ones. What a disk corrupts silently is left to reads and
+//! segment that a program has changed since its first summary, and still finds missing ones. What a disk corrupts silently is left to reads and
 //! the scrubber.
 
 use std::collections::BTreeMap;
@@ -62,7 +62,9 @@ impl<'a> Summaries<'a> {
         let (stored, summary) = self.segments.get(&offsets.start)?;
         let files = files_of(self.entries, &offsets);
         let size = files[0].filter(|_| fingerprint(&files, &offsets, epochs) == *stored)?.length;
-        Segment::of_summary(storage, offsets.start, size, summary, now)
+        let mut segment = Segment::of_summary(storage, offsets.start, size, summary, now)?;
+        segment.summarized_as = Some(*stored);
+        Some(segment)
     }
 }
 
@@ -103,7 +105,7 @@ impl Log {
     }
 
     fn count_missing_summaries(&self) -> usize {
-        self.summarizable_segments().filter(|i| !self.segments[*i].is_summarized).count()
+        self.summarizable_segments().filter(|i| !self.segments[*i].is_summarized()).count()
     }
 
     /// Returns whether [`Log::write_summaries`] would make the next startup faster.
@@ -126,17 +128,19 @@ impl Log {
             let files = files_of(entries, &offsets);
             // Another program may have removed or truncated a file, which the next startup has to notice.
             if files[..4].iter().map(|file| file.map_or(0, |file| file.length)).eq(segment.file_lengths()) {
+                // A new fingerprint would hide what has changed since the first one.
+                let fingerprint = segment.summarized_as.unwrap_or_else(|| fingerprint(&files, &offsets, &self.epochs));
                 let summary = segment.summary();
                 content.put_i64(offsets.start);
-                content.put_u32(fingerprint(&files, &offsets, &self.epochs));
+                content.put_u32(fingerprint);
                 content.put_u32(summary.len() as u32);
                 content.extend(summary);
-                summarized.push(i);
+                summarized.push((i, fingerprint));
             }
         }
         let written = StateFile::SEGMENT_SUMMARIES.write(&*self.storage.fs, &self.storage.directory, &content);
         self.take_offline_unless_transient(written)?;
-        summarized.into_iter().for_each(|i| self.segments[i].is_summarized = true);
+        summarized.into_iter().for_each(|(i, fingerprint)| self.segments[i].summarized_as = Some(fingerprint));
         self.failed_summaries = self.count_missing_summaries();
         Ok(())
     }

@@ -67,8 +67,8 @@ pub(crate) struct Segment {
     pub(crate) needs_transaction_index: bool,
     /// If recovery has skipped the batches below this offset, `transactions` has their entries, and lacks only later ones.
     pub(crate) resumed_at: Option<Offset>,
-    /// Whether `segment-summaries` has the segment as it is now, so that its files need no checks.
-    pub(crate) is_summarized: bool,
+    /// The fingerprint under which `segment-summaries` has the segment. Its files then need no checks.
+    pub(crate) summarized_as: Option<u32>,
     /// Whether recovery has just read all batches and found none with a producer id.
     pub(crate) is_without_producers: bool,
     /// Whether the next segment begins after a gap that Kafka's compaction has left.
@@ -111,7 +111,7 @@ impl Segment {
             transactions: TransactionIndex::default(),
             needs_transaction_index: false,
             resumed_at: None,
-            is_summarized: false,
+            summarized_as: None,
             is_without_producers: false,
             is_before_gap: false,
             is_incomplete: false,
@@ -263,7 +263,7 @@ impl Segment {
 
     /// Completes and writes the indexes of a segment that will receive no more appends.
     pub(crate) fn seal(&mut self, storage: &LogStorage, sync: bool) -> Result<(), StorageError> {
-        self.is_summarized = false;
+        self.summarized_as = None;
         self.push_time_entry();
         self.offset_index.seal(storage, self.base_offset, sync)?;
         self.time_index.seal(storage, self.base_offset, sync)?;

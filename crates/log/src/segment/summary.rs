@@ -8,6 +8,10 @@ use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionI
 use crate::storage::LogStorage;
 
 impl Segment {
+    pub(crate) fn is_summarized(&self) -> bool {
+        self.summarized_as.is_some()
+    }
+
     /// Whether the segment is intact as far as the log knows, and its indexes are in their files.
     pub(crate) fn can_be_summarized(&self) -> bool {
         let is_doubtful = self.is_known_corrupt() || self.lacks_producer_state || self.needs_transaction_index;
@@ -46,7 +50,6 @@ impl Segment {
             time_index: SparseIndex::decode_summary(&mut summary)?,
             transactions: TransactionIndex::decode_summary(&mut summary)?,
             index_is_new: false,
-            is_summarized: true,
             ..Segment::new(storage, base_offset, size, now)
         };
         summary.is_empty().then_some(segment)

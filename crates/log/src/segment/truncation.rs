@@ -19,7 +19,7 @@ impl Segment {
         index_interval_bytes: u64,
     ) -> Result<(), StorageError> {
         self.cursors = ReadCursors::default();
-        self.is_summarized = false;
+        self.summarized_as = None;
         self.protect_pinned(storage, position)?;
         self.truncate_file(storage, position)?;
         self.forget_from(storage, position, offset, index_interval_bytes).map_err(StorageError::into_permanent)

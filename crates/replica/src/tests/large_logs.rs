@@ -81,3 +81,15 @@ fn sealed_segments_get_summaries_in_the_background_and_at_shutdown() {
         broker.check("after the restart", "/a");
     }
 }
+
+#[test]
+fn startup_removes_deleted_segments_at_once_if_space_is_short() {
+    let mut broker = Broker::start();
+    produce(&mut broker, 1);
+    configure(&mut broker, &[("retention.bytes", "0")]);
+    broker.replicas.manager().partition(AT).unwrap().apply_retention();
+    assert_eq!(deleted_segments(&broker), 1);
+    broker.fs.set_capacity(Some(100 << 20));
+    broker.reopen(false);
+    assert_eq!(deleted_segments(&broker), 0);
+}

@@ -80,6 +80,7 @@ fn a_file_that_a_program_has_overwritten_is_checked_at_startup() {
         let content = rig.content(name);
         rig.fs.set_now(WallTime(NOW.0 + 1));
         rig.replace(name, &vec![0x7f; content.len()]);
+        rig.write_summaries();
         reopen(&mut rig, true);
         assert_ne!(rig.content(name), vec![0x7f; content.len()], "{name} was not rebuilt");
         assert!(rig.log.wants_summaries(true), "{name}");
