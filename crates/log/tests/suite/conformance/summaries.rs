@@ -63,7 +63,7 @@ fn a_segment_that_was_removed_or_truncated_is_found_at_startup() {
     let changes: [fn(&Rig, &str); 2] =
         [|rig, name| drop(remove(rig, name)), |rig, name| rig.file(name).set_length(90).unwrap()];
     for (change, is_before_summary) in changes.into_iter().flat_map(|change| [(change, false), (change, true)]) {
-        let mut rig = summarized();
+        let mut rig = if is_before_summary { closed(100) } else { summarized() };
         change(&rig, &rig.file_names(".log")[5]);
         if is_before_summary {
             rig.write_summaries();
