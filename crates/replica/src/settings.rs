@@ -251,39 +251,41 @@ mod tests {
         assert_eq!(tiered.tiering.copy_lag, Some(CopyLag { ms: Some(30), bytes: Some(20) }));
     }
 
-    /// Each setting has a different value, so that the test notices if two are mixed up.
+    /// Each setting has a different value, so that a test notices if two are mixed up.
+    const DISTINCT_VALUES: &[(&str, &str)] = &[
+        ("cleanup.policy", "compact,delete"),
+        ("compression.type", "zstd"),
+        ("compression.gzip.level", "3"),
+        ("compression.lz4.level", "4"),
+        ("compression.zstd.level", "5"),
+        ("delete.retention.ms", "101"),
+        ("file.delete.delay.ms", "102"),
+        ("flush.messages", "103"),
+        ("flush.ms", "104"),
+        ("follower.replication.throttled.replicas", "1:2"),
+        ("index.interval.bytes", "105"),
+        ("leader.replication.throttled.replicas", "*"),
+        ("max.compaction.lag.ms", "106000"),
+        ("max.decompressed.message.bytes", "107"),
+        ("max.message.bytes", "108"),
+        ("message.downconversion.enable", "false"),
+        ("message.timestamp.after.max.ms", "109"),
+        ("message.timestamp.before.max.ms", "110"),
+        ("message.timestamp.type", "LogAppendTime"),
+        ("min.cleanable.dirty.ratio", "0.25"),
+        ("min.compaction.lag.ms", "111"),
+        ("preallocate", "true"),
+        ("retention.bytes", "112"),
+        ("retention.ms", "113"),
+        ("segment.bytes", "1140000"),
+        ("segment.index.bytes", "115"),
+        ("segment.jitter.ms", "116"),
+        ("segment.ms", "117"),
+    ];
+
     #[test]
     fn every_topic_setting_is_applied() {
-        let settings = settings_of(&[
-            ("cleanup.policy", "compact,delete"),
-            ("compression.type", "zstd"),
-            ("compression.gzip.level", "3"),
-            ("compression.lz4.level", "4"),
-            ("compression.zstd.level", "5"),
-            ("delete.retention.ms", "101"),
-            ("file.delete.delay.ms", "102"),
-            ("flush.messages", "103"),
-            ("flush.ms", "104"),
-            ("follower.replication.throttled.replicas", "1:2"),
-            ("index.interval.bytes", "105"),
-            ("leader.replication.throttled.replicas", "*"),
-            ("max.compaction.lag.ms", "106000"),
-            ("max.decompressed.message.bytes", "107"),
-            ("max.message.bytes", "108"),
-            ("message.downconversion.enable", "false"),
-            ("message.timestamp.after.max.ms", "109"),
-            ("message.timestamp.before.max.ms", "110"),
-            ("message.timestamp.type", "LogAppendTime"),
-            ("min.cleanable.dirty.ratio", "0.25"),
-            ("min.compaction.lag.ms", "111"),
-            ("preallocate", "true"),
-            ("retention.bytes", "112"),
-            ("retention.ms", "113"),
-            ("segment.bytes", "1140000"),
-            ("segment.index.bytes", "115"),
-            ("segment.jitter.ms", "116"),
-            ("segment.ms", "117"),
-        ]);
+        let settings = settings_of(DISTINCT_VALUES);
         let expected = TopicSettings {
             log: LogConfig {
                 segment_bytes: 1_140_000,
@@ -307,7 +309,9 @@ mod tests {
                 max_compaction_lag_ms: 106_000,
                 delete_retention_ms: 101,
                 file_delete_delay_ms: 102,
-                ..LogConfig::default()
+                tail_cache_bytes: LogConfig::default().tail_cache_bytes,
+                defer_from_bytes: LogConfig::default().defer_from_bytes,
+                recovery_snapshot_bytes: LogConfig::default().recovery_snapshot_bytes,
             },
             fetch_settings: FetchSettings { down_conversion: false },
             deletes_records: true,

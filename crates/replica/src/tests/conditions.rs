@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use raftsman_log::fs::FileSystem;
@@ -115,6 +115,17 @@ fn a_failed_removal_is_reported_until_a_retry_succeeds() {
     after(&broker, 5);
     broker.replicas.remove_files();
     assert_eq!((deleted().len(), after(&broker, 0).as_str()), (0, ""));
+}
+
+#[test]
+fn blocked_housekeeping_is_reported() {
+    let mut broker = Broker::start();
+    let core = Arc::clone(broker.replicas.manager().core());
+    *core.housekeeping_progress.lock() = Some(core.now());
+    assert_eq!(after(&broker, 59), "");
+    assert!(after(&broker, 1).starts_with("retention-failing: retention and checkpoints on node 1 have been blocked"));
+    broker.replicas.run_housekeeping();
+    assert_eq!(after(&broker, 60), "");
 }
 
 #[test]
