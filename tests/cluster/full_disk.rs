@@ -1,6 +1,8 @@
 //! Fills the only disk of a node, which also has the metadata log. The node must reject records,
 //! keep serving everything else, and accept records again when there is space.
 
+use std::fs::File;
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -29,11 +31,20 @@ impl SmallDisk {
         SmallDisk(at.to_owned())
     }
 
-    /// Fills the disk up to `free_bytes`, as another program could.
+    /// Fills the disk until at most `free_bytes` are left, as another program could. A running node allocates space
+    /// meanwhile, so the free space is read again after each step.
     pub fn fill(&self, free_bytes: usize) {
-        let volume = rustix::fs::statvfs(&self.0).expect("the disk can be asked");
-        let free = (volume.f_bavail * volume.f_frsize) as usize;
-        std::fs::write(self.0.join("filler"), vec![1; free - free_bytes]).expect("there is room for the filler");
+        let mut filler = File::create(self.0.join("filler")).expect("the filler can be created");
+        loop {
+            let volume = rustix::fs::statvfs(&self.0).expect("the disk can be asked");
+            let excess = ((volume.f_bavail * volume.f_frsize) as usize).saturating_sub(free_bytes);
+            if excess == 0 {
+                return;
+            }
+            if let Err(error) = filler.write_all(&vec![1; excess.min(256 << 10)]) {
+                assert_eq!(error.kind(), ErrorKind::StorageFull, "{error}");
+            }
+        }
     }
 
     pub fn free_space(&self) {
