@@ -1,26 +1,23 @@
 //! Dispatches the request frames of a client's connection to the handlers in the API table.
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{self, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use futures::future::lazy;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, ResponseBudget};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
-use super::fetch_sessions::LastFetch;
-use super::produce_queue::ProduceHistory;
+use super::connection_state::ConnectionState;
 use super::registry::{APIS, Api, Call, reject_version};
-use super::steering::{Disconnect, FailureWatch};
+use super::steering::FailureWatch;
 use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
-use crate::coordinator::CommitOrder;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
-use crate::share::ShareConnection;
-use crate::steering::Software;
 use crate::steering::rules::Client;
 
 /// Serves the APIs on every connection of a broker.
@@ -34,13 +31,7 @@ struct ClientConnection {
     state: Arc<BrokerState>,
     by_key: Arc<[Option<&'static Api>]>,
     peer: Arc<Peer>,
-    software: Arc<OnceLock<Software>>,
-    produced: Arc<ProduceHistory>,
-    commit_order: Arc<CommitOrder>,
-    last_fetch: Arc<LastFetch>,
-    share: Arc<ShareConnection>,
-    is_closed: Arc<AtomicBool>,
-    disconnect: Arc<Disconnect>,
+    shared: Arc<ConnectionState>,
     quotas: ConnectionQuotas,
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
@@ -73,13 +64,7 @@ impl Dispatcher for Registry {
             state: self.state.clone(),
             by_key: self.by_key.clone(),
             peer: peer.clone(),
-            software: Arc::default(),
-            produced: Arc::default(),
-            commit_order: Arc::default(),
-            last_fetch: Arc::default(),
-            share: Arc::default(),
-            is_closed: Arc::default(),
-            disconnect: Arc::default(),
+            shared: Arc::default(),
             quotas: ConnectionQuotas::new(
                 self.state.quotas.clone(),
                 peer.listener == self.state.config.inter_broker_listener,
@@ -120,13 +105,7 @@ impl ClientConnection {
             quotas,
             permissions: api.permissions,
             peer: self.peer.clone(),
-            software: self.software.clone(),
-            produced: self.produced.clone(),
-            commit_order: self.commit_order.clone(),
-            last_fetch: self.last_fetch.clone(),
-            share: self.share.clone(),
-            is_closed: self.is_closed.clone(),
-            disconnect: self.disconnect.clone(),
+            connection: self.shared.clone(),
             state: self.state.clone(),
         });
         let mut call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
@@ -136,10 +115,15 @@ impl ClientConnection {
         let kind = context.client_kind();
         self.failures.on_request(kind, api.key);
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
-        let response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && kind.may_be_redirected() {
+        let mut response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && kind.may_be_redirected() {
             true => context.clone().unless_abandoned((api.begin)(context, call)),
             false => (api.begin)(context, call),
         };
+        if matches!(api.key, ApiKey::Metadata | ApiKey::FindCoordinator) {
+            let shared = self.shared.clone();
+            shared.lookups.on_queued();
+            response = Box::pin(lazy(move |_| shared.lookups.on_started()).then(|()| response));
+        }
         let overlaps = may_overlap(self.previous_api.replace(api), api);
         Ok(match self.state.replicas.listening() {
             None => Dispatched { response, overlaps },
@@ -158,20 +142,20 @@ fn may_overlap(previous: Option<&Api>, api: &Api) -> bool {
 
 impl ConnectionDispatcher for ClientConnection {
     fn poll_close(&mut self, cx: &mut task::Context<'_>) -> Poll<()> {
-        if self.disconnect.poll(cx).is_ready() {
+        if self.shared.disconnect.poll(cx).is_ready() {
             return Poll::Ready(());
         }
-        let Some(software) = self.software.get() else { return Poll::Pending };
+        let Some(software) = self.shared.software.get() else { return Poll::Pending };
         let client = Client { kind: software.kind, connected_at: self.peer.connected_at };
-        self.failures.poll(cx, &self.state, client, &self.produced)
+        self.failures.poll(cx, &self.state, client, &self.shared.produced)
     }
 
     fn on_client_closed(&mut self) {
-        self.is_closed.store(true, Ordering::Relaxed);
+        self.shared.is_closed.store(true, Ordering::Relaxed);
     }
 
     fn min_idle_timeout(&self) -> Duration {
-        self.share.longest_lock()
+        self.shared.share.longest_lock()
     }
 
     fn may_read_ahead(&self) -> bool {

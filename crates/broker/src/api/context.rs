@@ -1,5 +1,4 @@
-use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use raftsman_link::LinkService;
 use raftsman_metadata::{MetadataImage, Right};
@@ -9,20 +8,19 @@ use raftsman_types::{Caller, Principal};
 
 use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
-use super::fetch_sessions::{FetchSessions, LastFetch};
-use super::produce_queue::ProduceHistory;
-use super::steering::Disconnect;
+use super::connection_state::ConnectionState;
+use super::fetch_sessions::FetchSessions;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{
-    CLOCK, CommitOrder, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
+    CLOCK, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
 };
 use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
-use crate::share::{ShareConnection, ShareService};
-use crate::steering::{ClientKind, Prompts, Software};
+use crate::share::ShareService;
+use crate::steering::{ClientKind, Prompts};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica::ReplicaManager;
 
@@ -33,17 +31,7 @@ pub struct Context<S = BrokerState> {
     /// check.
     pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
-    /// The client's software, if the client has named it in ApiVersions.
-    pub software: Arc<OnceLock<Software>>,
-    /// The state shared by the connection's produce requests.
-    pub produced: Arc<ProduceHistory>,
-    pub commit_order: Arc<CommitOrder>,
-    pub last_fetch: Arc<LastFetch>,
-    /// The connection's share sessions.
-    pub share: Arc<ShareConnection>,
-    /// Whether the client has closed the connection.
-    pub is_closed: Arc<AtomicBool>,
-    pub disconnect: Arc<Disconnect>,
+    pub connection: Arc<ConnectionState>,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
@@ -55,7 +43,7 @@ impl Context {
 
     pub(super) fn client_kind(&self) -> ClientKind {
         let unnamed = || ClientKind::of_client_id(self.caller.client_id.as_deref().unwrap_or_default());
-        self.software.get().map_or_else(unnamed, |software| software.kind)
+        self.connection.software.get().map_or_else(unnamed, |software| software.kind)
     }
 
     /// Records a completed change in the audit log. `change` returns the description of the change.
@@ -78,7 +66,10 @@ impl Context {
     /// Like [`request_context`](Self::request_context), for a request of a transactional producer. KafkaJS fails such a
     /// request if its connection closes. It does not name its software, and uses version 1 of all these APIs.
     pub(super) fn producer_context(&self, version: i16) -> RequestContext {
-        RequestContext { is_retried: version != 1 || self.software.get().is_some(), ..self.request_context(version) }
+        RequestContext {
+            is_retried: version != 1 || self.connection.software.get().is_some(),
+            ..self.request_context(version)
+        }
     }
 }
 

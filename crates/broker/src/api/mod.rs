@@ -11,6 +11,7 @@ mod blocked_offsets;
 mod cluster;
 mod cluster_view;
 mod connection;
+mod connection_state;
 mod console_user;
 mod context;
 pub mod controllers;

@@ -55,7 +55,7 @@ impl Context {
     pub(super) fn before_response(&self, occasion: Occasion<'_>, reason: &'static str) -> Result<(), CloseReason> {
         match self.steer(occasion) {
             Steering::Close => return Err(CloseReason::already_logged(reason)),
-            Steering::ServeAndClose => self.disconnect.request(),
+            Steering::ServeAndClose => self.connection.disconnect.request(),
             Steering::Serve | Steering::Delay(_) => {}
         }
         Ok(())

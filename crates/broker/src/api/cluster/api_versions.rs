@@ -28,7 +28,9 @@ pub async fn handle(
     }
     if version >= 3 {
         // Only the first ApiVersions request of a connection names the software.
-        ctx.software.get_or_init(|| Software::new(&request.client_software_name, &request.client_software_version));
+        ctx.connection
+            .software
+            .get_or_init(|| Software::new(&request.client_software_name, &request.client_software_version));
     }
     let cluster_id = ctx.state.cluster_id();
     let other_cluster =

@@ -59,7 +59,7 @@ fn client(ctx: &Context, instance_id: Uuid) -> ReportingClient {
     ReportingClient {
         instance_id,
         client_id: Arc::from(ctx.caller.client_id.as_deref().unwrap_or_default()),
-        software: ctx.software.get().cloned().unwrap_or_default(),
+        software: ctx.connection.software.get().cloned().unwrap_or_default(),
         source_address: ctx.peer.address.ip().to_string().into(),
         source_port: ctx.peer.address.port().to_string().into(),
     }

@@ -98,12 +98,15 @@ pub async fn handle(
     let params = ProduceParameters { acks, version, arrived: Instant::now() };
     let deadline = params.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
     let transactions = Transactions::of(ctx, &request, version);
-    let mut topics = match ctx.produced.queue.is_empty() && !transactions.need_coordinator() {
+    let mut topics = match ctx.connection.produced.queue.is_empty() && !transactions.need_coordinator() {
         true => append_all(ctx, request.topic_data, params, &transactions, None).await,
         false => Box::pin(append_in_turn(ctx, request, params)).await,
     };
     let first_batch = topics.iter().flat_map(|topic| &topic.appends).find_map(|append| append.batch.as_ref());
-    ctx.produced.is_idempotent.store(first_batch.is_some_and(BatchHeader::has_producer_id), Ordering::Relaxed);
+    ctx.connection
+        .produced
+        .is_idempotent
+        .store(first_batch.is_some_and(BatchHeader::has_producer_id), Ordering::Relaxed);
     note_new_producer(ctx, &topics);
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
     let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
@@ -156,7 +159,7 @@ fn note_new_producer(ctx: &Context, topics: &[Topic]) {
 /// Waits until the connection's earlier requests have appended their batches. Then verifies any transactional batches
 /// with the transaction coordinator, and appends this request's batches.
 async fn append_in_turn(ctx: &Context, request: ProduceRequest, params: ProduceParameters) -> Vec<Topic> {
-    let turn = ctx.produced.queue.turn().await;
+    let turn = ctx.connection.produced.queue.turn().await;
     // Look up the transaction state again, although `handle` already did. An earlier request on this connection may
     // have begun the transaction while this request waited for its turn.
     let mut transactions = Transactions::of(ctx, &request, params.version);
@@ -230,7 +233,7 @@ async fn append_all<'a>(
 /// that later requests cannot overtake this request while it waits.
 async fn keep_turn<'a>(ctx: &'a Context, turn: &mut Option<AppendTurn<'a>>) {
     if turn.is_none() {
-        *turn = Some(ctx.produced.queue.turn().await);
+        *turn = Some(ctx.connection.produced.queue.turn().await);
     }
 }
 
@@ -267,7 +270,7 @@ fn append_in_order(
     batch: Option<&BatchHeader>,
     ready: Result<(Admitted, ValidBatch), AppendRejection>,
 ) -> Result<Appended, AppendRejection> {
-    let mut rejected = ctx.produced.rejected_batches.lock();
+    let mut rejected = ctx.connection.produced.rejected_batches.lock();
     let before = batch.and_then(|batch| rejected.rejection_before(partition, batch));
     let outcome = ready.and_then(|(Admitted { appender, acks, transaction }, valid)| {
         let origin = match (transaction, before.is_some()) {
@@ -313,7 +316,7 @@ async fn await_storage(ctx: &Context, topic: &mut Topic, acks: Acks, is_leader_s
             }
             let rejection = AppendRejection::from(error);
             if let Some(batch) = batch {
-                let mut rejected = ctx.produced.rejected_batches.lock();
+                let mut rejected = ctx.connection.produced.rejected_batches.lock();
                 rejected.record_result(&topic.partition(at.partition), &batch, Some(rejection.code));
             }
             topic.appends[i].outcome = Err(rejection);

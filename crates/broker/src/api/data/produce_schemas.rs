@@ -62,7 +62,7 @@ pub(super) fn validate_inline(
         return Validated::Done(appender.validate(&records, accepts_legacy, None).map_err(Into::into));
     };
     if !rules.decodes_payloads {
-        let known = ctx.produced.known_schemas.lock();
+        let known = ctx.connection.produced.known_schemas.lock();
         let mut check = QuickCheck::new(&known, ctx.state.schemas.current().as_deref(), topic_id, rules);
         let batch = appender.validate(&records, accepts_legacy, Some(&mut |record| check.inspect(record)));
         if batch.is_err() || check.has_passed {
@@ -108,21 +108,21 @@ impl Validation {
             verdict = unchecked.check(registry).await?;
         }
         let (batch, found) = verdict.inspect_err(|_| unchecked.appender.count_rejection())?;
-        ctx.produced.known_schemas.lock().learn(found);
+        ctx.connection.produced.known_schemas.lock().learn(found);
         Ok(batch)
     }
 
     async fn catch_up(&mut self, ctx: &Context) -> Result<Arc<Registry>, AppendRejection> {
         // An earlier request may have failed to refresh the schema registry after this request arrived. Reuse its error
         // in that case, so that the queued requests do not each wait for another timeout.
-        let failure = ctx.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
+        let failure = ctx.connection.produced.registry_failure.lock().clone().filter(|(at, _)| *at >= self.arrived);
         let message = match failure {
             Some((_, message)) => message,
             None => match ctx.state.schemas.fresh_unless_failing().await {
                 Ok(registry) => return Ok(self.fresh.insert(registry).clone()),
                 Err(why) => {
                     let message = format!("the records' schemas cannot be checked now, so retry: {why}");
-                    *ctx.produced.registry_failure.lock() = Some((Instant::now(), message.clone()));
+                    *ctx.connection.produced.registry_failure.lock() = Some((Instant::now(), message.clone()));
                     message
                 }
             },

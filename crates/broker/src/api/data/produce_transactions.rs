@@ -76,6 +76,7 @@ impl Transactions {
         // connection that the producer id belongs to the transactional id that the client is authorized for.
         let is_confirmed = !ctx.authorizer().is_enforcing()
             || ctx
+                .connection
                 .produced
                 .confirmed_producer
                 .lock()
@@ -124,7 +125,7 @@ impl Transactions {
             }
         };
         if outcomes.iter().any(|(_, error)| *error == ErrorCode::None) {
-            *ctx.produced.confirmed_producer.lock() = Some(producer);
+            *ctx.connection.produced.confirmed_producer.lock() = Some(producer);
         }
         let image = ctx.state.metadata.load();
         let rejected = outcomes.into_iter().filter(|(_, error)| *error != ErrorCode::None);

@@ -27,7 +27,7 @@ struct KeptFetch {
 impl LastFetch {
     /// Returns the state for a fetch of `topics`. It is that of the last fetch if that had the same partitions.
     pub(super) fn resume(ctx: &Context, request: &FetchRequest, topics: Vec<FetchTopic>, version: i16) -> Session {
-        let kept = ctx.last_fetch.0.lock().take();
+        let kept = ctx.connection.last_fetch.0.lock().take();
         if let Some(KeptFetch { mut session, .. }) = kept {
             session.make_changed_due();
             session.revalidate(ctx, request, version);

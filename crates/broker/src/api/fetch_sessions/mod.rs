@@ -292,7 +292,7 @@ impl Fetch<'_> {
         match self.kind {
             Kind::Sessionless => {
                 if self.is_repeatable {
-                    self.ctx.last_fetch.keep(session, &self.sessions.last_fetches);
+                    self.ctx.connection.last_fetch.keep(session, &self.sessions.last_fetches);
                 }
                 0
             }

@@ -29,9 +29,10 @@ pub async fn handle(
     version: i16,
 ) -> Result<OffsetCommitResponse, CloseReason> {
     let names_ids = version >= TOPIC_IDS_FROM;
-    let software = ctx.software.get().map_or("", |software| &*software.name);
+    let software = ctx.connection.software.get().map_or("", |software| &*software.name);
     let is_retried = ctx.client_kind() == ClientKind::RetriesCommits;
-    let connection = CommitConnection { order: &ctx.commit_order, is_closed: &ctx.is_closed, is_retried };
+    let connection =
+        CommitConnection { order: &ctx.connection.commit_order, is_closed: &ctx.connection.is_closed, is_retried };
     let store = async |known| {
         let (context, request) = (ctx.request_context(version), Request::OffsetCommit(known));
         response(ctx.state.coordinator.ask_in_order(connection, &context, &request).await)

@@ -39,7 +39,7 @@ fn check_member<'a>(
     member_id: Option<&'a Str>,
 ) -> Result<(&'a Str, &'a Str, ShareGroupSettings), ErrorCode> {
     let group = group_id.map_or("", |group| group);
-    let settings = ctx.share.settings(&ctx.state.metadata.load(), &ctx.state.config.share, group);
+    let settings = ctx.connection.share.settings(&ctx.state.metadata.load(), &ctx.state.config.share, group);
     let settings = settings.ok_or(ErrorCode::UnsupportedVersion)?;
     let given = |text: Option<&'a Str>| text.filter(|text| !text.is_empty()).ok_or(ErrorCode::InvalidRequest);
     let group_id = given(group_id)?;

@@ -47,7 +47,7 @@ async fn acknowledge(
     if epoch == FIRST {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }
-    ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch)?;
+    ctx.state.share.advance(&ctx.connection.share, &ctx.caller.principal, (group, member), epoch)?;
     let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
     if epoch == FINAL {
         ctx.state.share.end(group, member);

@@ -90,7 +90,7 @@ async fn fetch(
         // A new session needs `__share_group_state` to exist, because its acknowledgements are stored there.
         internal_topics::create_share_state_topic(ctx).await;
     }
-    let session = ctx.state.share.advance(&ctx.share, &ctx.caller.principal, (group, member), epoch)?;
+    let session = ctx.state.share.advance(&ctx.connection.share, &ctx.caller.principal, (group, member), epoch)?;
     let (named, mut results) = named_partitions(ctx, request);
     let applied = apply_acknowledgements(ctx, group, member, &settings, acks).await;
     // With `share.delivery.order=key`, wait for the acknowledgements to be stored before reading, because the next
@@ -233,10 +233,11 @@ impl Fetch<'_> {
             if self.results.is_empty() && self.partitions.has_read_queue && self.visits_brokers_in_turn() {
                 deadline = deadline.min(Instant::now() + MAX_WAIT_IN_TURN);
             }
-            if !self.results.is_empty() || self.partitions.is_empty() || Instant::now() >= deadline {
+            let lookups = &self.ctx.connection.lookups;
+            if !self.results.is_empty() || self.partitions.is_empty() || lookups.exist() || Instant::now() >= deadline {
                 return;
             }
-            self.partitions.wait(deadline).await;
+            lookups.interrupt(self.partitions.wait(deadline)).await;
         }
     }
 
@@ -305,7 +306,7 @@ impl Fetch<'_> {
                         bytes += batches.bytes();
                         space -= batches.count();
                         jobs += if is_paced { batches.count() } else { 0 };
-                        ctx.share.record_lock(lock);
+                        ctx.connection.share.record_lock(lock);
                         ctx.state.replicas.count_sent(at, batches.bytes());
                         self.results.insert(at, Ok(batches));
                     } else if is_full {

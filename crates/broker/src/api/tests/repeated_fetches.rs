@@ -1,6 +1,8 @@
 //! Fetches without a session that list the same partitions again and again, as librdkafka's do.
 
+use futures::FutureExt;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use raftsman_protocol::messages::find_coordinator::FindCoordinatorRequest;
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{RequestHeader, decode_response, encode_request};
 use raftsman_records::{BatchBuilder, Compression};
@@ -116,4 +118,18 @@ async fn earlier_fetches_of_a_connection_never_change_a_response() {
         let response = sole.broker.ask(&request, VERSION).await.unwrap();
         assert_eq!(response, on_new_connection(&sole, &request).await, "step {step}: {positions:?}");
     }
+}
+
+#[tokio::test]
+async fn a_long_poll_ends_when_a_lookup_waits_behind_it() {
+    let sole = with_three_topics();
+    let long_poll = FetchRequest { max_wait_ms: 600_000, min_bytes: 1, ..request(&[(0, 0)]) };
+    let mut fetch = Box::pin(sole.broker.ask(&long_poll, VERSION));
+    assert!(futures::poll!(&mut fetch).is_pending());
+    let header = RequestHeader { api_key: 10, api_version: 2, correlation_id: 1, client_id: None };
+    let frame = encode_request(&header, &FindCoordinatorRequest::default()).unwrap().into_contiguous().slice(4..);
+    let mut lookup = sole.broker.client.lock().dispatch(frame, &Caller::of(Principal::anonymous())).unwrap().response;
+    assert_eq!(fetch.now_or_never().expect("the fetch has ended").unwrap().error_code, 0);
+    drop(futures::poll!(&mut lookup));
+    assert!(sole.broker.ask(&long_poll, VERSION).now_or_never().is_none(), "the next fetch waits again");
 }

@@ -2,6 +2,8 @@
 
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};
 use raftsman_coordinator::transactions::{AddPartitions, Reply, Request};
+use std::sync::Arc;
+
 use raftsman_protocol::ApiKey;
 use raftsman_protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId};
@@ -33,10 +35,10 @@ pub async fn handle(
         && ctx.state.config.failover_close
         && ctx.steer(Occasion::MissingCommit) != Steering::Serve
     {
-        let disconnect = ctx.disconnect.clone();
+        let connection = Arc::downgrade(&ctx.connection);
         ctx.state.transactions.announced_commits.watch(producer, move || {
             tracing::debug!(%producer, "no TxnOffsetCommit has followed AddOffsetsToTxn: closing the connection");
-            disconnect.request();
+            connection.upgrade().inspect(|connection| connection.disconnect.request());
         });
     }
     let error_code = known_error(error.code(), version, FENCED_FROM, ABORTABLE_FROM);

@@ -148,8 +148,8 @@ pub(super) async fn read(
             continue;
         }
         let is_enough = pass.is_urgent || pass.bytes >= params.bytes_min || session.partitions.len() == 0;
-        let holds_up_others =
-            pass.bytes > 0 && (ctx.state.responses.is_exhausted() || ctx.is_closed.load(Ordering::Relaxed));
+        let blocks_memory = || ctx.state.responses.is_exhausted() || ctx.connection.is_closed.load(Ordering::Relaxed);
+        let holds_up_others = ctx.connection.lookups.exist() || (pass.bytes > 0 && blocks_memory());
         // As in Kafka, a completed read from object storage does not wait for `fetch.min.bytes`.
         let is_complete = pass.lacks_memory || (pass.has_remote_records && !pass.is_pending);
         let now = Instant::now();
@@ -164,7 +164,8 @@ pub(super) async fn read(
         }
         // If this wait reaches the deadline, the loop reads once more and then responds.
         let until = if pass.bytes > 0 { params.deadline.min(now + MEMORY_CHECK) } else { params.deadline };
-        let _ = timeout_at(reader.delays.take_wakeup(ctx, until), session.waiter.woken()).await;
+        let woken = timeout_at(reader.delays.take_wakeup(ctx, until), session.waiter.woken());
+        ctx.connection.lookups.interrupt(woken).await;
     }
 }
 
