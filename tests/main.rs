@@ -1,5 +1,6 @@
 //! Tests of the whole system, in one program. `README.md` says what each directory holds.
 
+mod applications;
 mod chaos;
 mod cluster;
 mod compat;

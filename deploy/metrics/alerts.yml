@@ -333,6 +333,12 @@ groups:
         annotations:
           summary: "The offset of group {{ $labels.consumergroup }} in {{ $labels.topic }} is out of range, so it may have missed records: see raftsman groups describe"
           runbook: raftsman docs RaftsmanConsumerOutOfRange
+      - alert: RaftsmanGroupMembersTimeOut
+        expr: sum by (job, cluster, namespace, raftsman_cluster, group) (increase(raftsman_group_member_timeouts_total[1h])) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Members of group {{ $labels.group }} keep timing out: see raftsman groups history"
+          runbook: raftsman docs RaftsmanGroupMembersTimeOut
       # Jobs in their backoff count only while no job succeeds.
       - alert: RaftsmanQueueBehind  # raise the threshold for jobs that run longer
         expr: >-

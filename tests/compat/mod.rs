@@ -13,7 +13,7 @@ mod console_acting;
 mod console_fields;
 mod console_on_call;
 mod console_queues;
-mod console_reading;
+pub mod console_reading;
 mod consumer_groups;
 mod delete_records;
 mod dump_records;

@@ -9,6 +9,7 @@ pub mod api;
 mod audit;
 mod broker;
 pub mod budgets;
+pub mod clients;
 pub mod cluster;
 mod conditions;
 pub mod config;

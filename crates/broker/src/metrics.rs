@@ -4,6 +4,8 @@ use std::time::Duration;
 use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{Counter, ErrorCode, Histogram};
 
+use crate::clients::is_routine;
+
 /// Latencies and errors of completed requests, by API.
 #[derive(Debug)]
 pub struct RequestMetrics {
@@ -26,17 +28,21 @@ impl Default for RequestMetrics {
 }
 
 impl RequestMetrics {
-    /// Records a request's latency, and the errors in its response, if any.
-    pub fn record_request(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) {
-        let Some(api) = self.apis.get(key as usize) else { return };
-        api.times.record(took);
+    /// Records a request's latency, and the errors in its response, if any. Returns the first that is not routine.
+    pub fn record_request(&self, key: ApiKey, took: Duration, response: Option<&dyn AnyMessage>) -> Option<ErrorCode> {
+        let api = self.apis.get(key as usize);
+        api.inspect(|api| api.times.record(took));
+        let mut first = None;
         if let Some(response) = response {
             response.for_each_error(&mut |code| {
                 if code != ErrorCode::None.code() {
-                    api.count_error(ErrorCode::from_code(code));
+                    let error = ErrorCode::from_code(code);
+                    api.inspect(|api| api.count_error(error));
+                    first = first.or(Some(error).filter(|error| !is_routine(*error)));
                 }
             });
         }
+        first
     }
 
     /// Returns the request latency histogram of each API that has been used.

@@ -48,9 +48,11 @@ pub enum Command {
     Produce(short::produce::Arguments),
     /// Print, search or follow the records of a topic.
     Consume(short::consume::Arguments),
-    /// Show the lag of consumer, share and streams groups; reset or delete them.
+    /// Show the lag and history of consumer, share and streams groups; reset or delete them.
     #[command(alias = "group")]
     Groups(short::groups::Arguments),
+    /// List the connected clients, with their rates and errors.
+    Clients(short::clients::Arguments),
     /// Create and inspect job queues, and retry their failed jobs.
     #[command(alias = "queue")]
     Queues(short::queues::Arguments),

@@ -7,7 +7,7 @@ use raftsman_settings::syntax::similar;
 
 /// Raftsman's own commands by task. All other commands are Kafka's tools.
 const TASKS: [(&str, &[&str]); 5] = [
-    ("Everyday work", &["topics", "produce", "consume", "groups", "queues", "schemas", "apply", "export"]),
+    ("Everyday work", &["topics", "produce", "consume", "groups", "clients", "queues", "schemas", "apply", "export"]),
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
     ("Operate and migrate", &["health", "docs", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quarantine", "quorum", "resume-deletion", "skip-corrupt"]),
@@ -29,7 +29,7 @@ Raftsman's commands connect to -b HOST:PORT, else KAFKA_BOOTSTRAP_SERVERS,
 else the selected profile, else 127.0.0.1:9092."#;
 
 /// What people know from other tools, and the command for it.
-const GUESSES: [(&[&str], &str); 16] = [
+const GUESSES: [(&[&str], &str); 17] = [
     (&["status", "info", "check", "ping", "brokers", "nodes"], "health"),
     (&["version"], "--version"),
     (&["start", "run", "up", "dev"], "cluster"),
@@ -41,6 +41,7 @@ const GUESSES: [(&[&str], &str); 16] = [
     (&["create", "describe", "alter", "delete", "undelete"], "topics"),
     (&["lag", "offsets", "reset", "consumers"], "groups"),
     (&["schema", "registry", "subjects"], "schemas"),
+    (&["client", "connections", "producers", "top", "who"], "clients"),
     (&["context"], "profile"),
     (&["user", "users", "quotas"], "kafka-configs"),
     (&["rebalance", "drain", "decommission"], "balance"),
@@ -119,7 +120,7 @@ mod tests {
             ("raftsman acl", "raftsman kafka-acls?"),
             ("raftsman topic consume", "raftsman consume?"),
             ("raftsman topics craete", "mean create?"),
-            ("raftsman groups show", "list, describe, reset, delete"),
+            ("raftsman groups show", "list, describe, history, reset, delete"),
         ] {
             let words = Vec::from_iter(line.split(' ').map(OsString::from));
             let message = unknown_command(&root, &words, line.rsplit(' ').next().unwrap());

@@ -100,6 +100,7 @@ fn run(Arguments { log_level, command }: Arguments, pages: &[Page]) -> Result<Ex
         Command::Consume(command) => short::consume::run(&command),
         Command::Queues(command) => short::queues::run(&command),
         Command::Groups(command) => short::groups::run(&command),
+        Command::Clients(command) => short::clients::run(&command),
         Command::Apply(command) => apply::run(&command),
         Command::Export(command) => export::run(&command),
         Command::Profile(command) => profiles::run(&command),

@@ -117,6 +117,21 @@ impl GroupLags {
         (group.committed.get(at)?.offset <= stable && self.unread(group, at)?.records? <= from_stable).then_some(stable)
     }
 
+    /// The partitions that the group cannot read further with `read_committed`, with the offset of their open transaction.
+    /// A member that has committed nothing may be anywhere before that offset.
+    pub fn blocked_partitions(&self, group: &Group) -> Vec<(TopicPartition, i64)> {
+        let offset = |at: &TopicPartition| match group.committed.contains_key(at) {
+            true => self.blocking_transaction(group, at),
+            false => self.open_transactions.get(at).copied().filter(|_| !group.described.members.is_empty()),
+        };
+        group.partitions().into_iter().filter_map(|at| Some((at.clone(), offset(at)?))).collect()
+    }
+
+    /// The age of the first record of a partition's open transaction, if it is known.
+    pub fn transaction_age_ms(&self, at: &TopicPartition) -> Option<i64> {
+        self.unread.get(&(at.clone(), *self.open_transactions.get(at)?))?.age?.as_millis().try_into().ok()
+    }
+
     /// Whether the scan reached its limit before it found a record, so that the true lag may be 0.
     pub fn is_upper_bound(&self, group: &Group, at: &TopicPartition) -> bool {
         let (Some(unread), Some(committed), Some(end)) =

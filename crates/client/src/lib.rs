@@ -10,6 +10,7 @@
 
 mod admin;
 pub mod any_group;
+pub mod applications;
 mod assignor;
 mod client;
 mod connection;

@@ -2,27 +2,21 @@
 //! the records of the same step are appended.
 
 use std::fmt::{self, Display, Formatter};
-use std::time::Duration;
 
 use raftsman_protocol::Str;
 use raftsman_types::ProducerId;
+
+use crate::GroupEvent;
 
 /// Something that happened to a group or a transactional id. Its `Display` text is always one line, because names from
 /// clients are quoted and escaped.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Incident {
-    /// A group starts a rebalance. Only the change that started it is reported, not further changes before the next
-    /// assignment.
-    Rebalance {
+    /// Part of a group's history. Only the first change before an assignment starts a rebalance.
+    Group {
         group: Str,
-        cause: RebalanceCause,
-    },
-    /// A member was removed because it missed a deadline. The group rebalances.
-    Expelled {
-        group: Str,
-        client: Client,
-        missed: Missed,
-        timeout: Duration,
+        event: GroupEvent,
+        starts_rebalance: bool,
     },
     /// A group with members has switched between the classic protocol and the consumer protocol (KIP-848).
     ProtocolChanged {
@@ -64,41 +58,26 @@ pub enum Incident {
     },
 }
 
-/// A member of a group, and its client.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Client {
-    /// The member id. Empty for a new member that has no id yet.
-    pub member: Str,
-    pub client_id: Str,
-    pub host: Str,
-}
-
-#[derive(Debug, Clone, PartialEq)]
-pub enum RebalanceCause {
-    Joined(Client),
-    Left(Client),
-    /// A member has changed its subscription, or asks for a rebalance. Classic members may give a reason (KIP-800).
-    Changed(Client, Option<Str>),
-    TopicsChanged,
-    /// The topics or settings of a streams group have changed, or a warm-up task has caught up.
-    TasksChanged,
-}
-
-/// The deadline that a member has missed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Missed {
-    Heartbeat,
-    Revocation,
-    Join,
-    Sync,
-}
-
 impl Incident {
+    pub(crate) fn group(group: &Str, event: GroupEvent) -> Incident {
+        Incident::Group { group: group.clone(), event, starts_rebalance: false }
+    }
+
+    /// Whether the application log gets a line. A group's other events are only in its history.
+    pub fn is_logged(&self) -> bool {
+        match self {
+            Incident::Group { event: GroupEvent::Left { reason: Some(_), .. }, .. } => true,
+            Incident::Group { starts_rebalance, .. } => *starts_rebalance || self.is_warning(),
+            _ => true,
+        }
+    }
+
     /// Returns a plural noun for this kind of incident, such as `rebalances`, for summary lines in the application log.
     pub fn kind(&self) -> &'static str {
         match self {
-            Incident::Rebalance { .. } => "rebalances",
-            Incident::Expelled { .. } => "expelled members",
+            Incident::Group { event: GroupEvent::Expelled { .. }, .. } => "expelled members",
+            Incident::Group { event: GroupEvent::InstanceConflict { .. }, .. } => "conflicts of instance ids",
+            Incident::Group { .. } => "rebalances",
             Incident::ProtocolChanged { .. } => "changes of a group's protocol",
             Incident::GroupTooLarge { .. } => "assignments that are too large",
             Incident::OffsetsExpired { .. } => "groups with expired offsets",
@@ -112,8 +91,7 @@ impl Incident {
     /// Returns the group id or transactional id, or an empty string if the incident concerns several ids.
     pub fn name(&self) -> &str {
         match self {
-            Incident::Rebalance { group, .. }
-            | Incident::Expelled { group, .. }
+            Incident::Group { group, .. }
             | Incident::ProtocolChanged { group, .. }
             | Incident::GroupTooLarge { group, .. }
             | Incident::OffsetsExpired { group, .. } => group.as_str(),
@@ -128,7 +106,7 @@ impl Incident {
     pub fn is_warning(&self) -> bool {
         matches!(
             self,
-            Incident::Expelled { .. }
+            Incident::Group { event: GroupEvent::Expelled { .. } | GroupEvent::InstanceConflict { .. }, .. }
                 | Incident::GroupTooLarge { .. }
                 | Incident::TransactionTimedOut { .. }
                 | Incident::TransactionTooLarge { .. }
@@ -140,17 +118,13 @@ impl Display for Incident {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let name = self.name();
         match self {
-            Incident::Rebalance { cause, .. } => write!(f, "group {name:?} starts a rebalance: {cause}"),
-            Incident::Expelled { client, missed, timeout, .. } => {
-                let (what, limit) = match missed {
-                    Missed::Heartbeat => ("sent no heartbeat", "session"),
-                    Missed::Revocation => ("did not revoke partitions", "rebalance"),
-                    Missed::Join => ("did not rejoin", "rebalance"),
-                    Missed::Sync => ("did not fetch its assignment", "rebalance"),
-                };
-                let ms = timeout.as_millis();
-                write!(f, "group {name:?} has removed {client}: it {what} within the {limit} timeout of {ms} ms")
+            Incident::Group { event, starts_rebalance: true, .. } => {
+                write!(f, "group {name:?} starts a rebalance: {event}")
             }
+            Incident::Group { event: event @ GroupEvent::Expelled { .. }, .. } => {
+                write!(f, "group {name:?} has removed {event}")
+            }
+            Incident::Group { event, .. } => write!(f, "in group {name:?}, {event}"),
             Incident::ProtocolChanged { is_classic: true, .. } => {
                 write!(f, "group {name:?} is a classic group now: no member uses the new protocol")
             }
@@ -187,32 +161,3 @@ impl Display for Incident {
         }
     }
 }
-
-impl Display for Client {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match self.member.as_str() {
-            "" => write!(f, "a member")?,
-            member => write!(f, "member {member:?}")?,
-        }
-        write!(f, " (client {:?} at {})", self.client_id.as_str(), self.host)
-    }
-}
-
-impl Display for RebalanceCause {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        match self {
-            RebalanceCause::Joined(client) => write!(f, "{client} has joined"),
-            RebalanceCause::Left(client) => write!(f, "{client} has left"),
-            RebalanceCause::Changed(client, Some(reason)) => {
-                let reason: String = reason.chars().take(MAX_REASON_CHARS).collect();
-                write!(f, "{client} has rejoined with the reason {reason:?}")
-            }
-            RebalanceCause::Changed(client, None) => write!(f, "{client} has rejoined or changed its subscription"),
-            RebalanceCause::TopicsChanged => write!(f, "its topics have changed"),
-            RebalanceCause::TasksChanged => write!(f, "its topics or settings have changed, or a task is warmed up"),
-        }
-    }
-}
-
-/// The maximum length of a member's rejoin reason. Kafka's clients truncate the reason to the same length.
-const MAX_REASON_CHARS: usize = 255;

@@ -28,7 +28,9 @@
 //! - A new coordinator implements [`runtime::Machine`] and is added to `tests/suite/laws`, whose
 //!   tests apply to all coordinators. `errands.rs` there is a small example.
 
+mod group_event;
 pub mod groups;
+mod history;
 mod incident;
 mod metrics;
 mod pattern;
@@ -37,6 +39,8 @@ pub mod share_partition;
 pub mod share_state;
 pub mod transactions;
 
-pub use incident::{Client, Incident, Missed, RebalanceCause};
+pub use group_event::{Client, GroupEvent, Missed};
+pub use history::GroupHistories;
+pub use incident::Incident;
 pub use metrics::CoordinatorMetrics;
 pub use pattern::ClientPattern;

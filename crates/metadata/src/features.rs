@@ -38,7 +38,7 @@ pub const SHARE_VERSION: &str = "share.version";
 pub const STREAMS_VERSION: &str = "streams.version";
 
 /// Appears only in the registrations of brokers, and is never finalized. It identifies releases that behave differently
-/// with the same metadata records. Release 0.5.0 has level 1.
+/// with the same metadata records. Release 0.5.0 has level 1, and 0.6.0 has level 2.
 pub const BROKER_BEHAVIOR: &str = "raftsman.broker.behavior";
 
 /// The supported features, each with its lowest and highest level. `metadata.version` 30 is Kafka's
@@ -154,6 +154,11 @@ pub fn watches_peers(broker: &BrokerRegistration) -> bool {
 /// Whether a broker's release lets a console use transactions on behalf of its user.
 pub fn serves_console_transactions(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, BROKER_BEHAVIOR).end() >= 1
+}
+
+/// Whether a broker's release lets a console describe transactions on behalf of its user.
+pub fn describes_console_transactions(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, BROKER_BEHAVIOR).end() >= 2
 }
 
 /// Whether a broker's release serves ReportShareProgress, at any finalized feature level.

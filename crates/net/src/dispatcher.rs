@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftsman_env::time::{Instant, sleep};
 use raftsman_protocol::Frame;
-use raftsman_types::{Caller, Principal};
+use raftsman_types::{Caller, ErrorCode, Principal};
 
 use crate::origin::{Origin, Route};
 use crate::{CloseReason, Reservation, ResponseBudget, platform};
@@ -149,6 +149,9 @@ pub trait ConnectionDispatcher: Send {
 
     /// Called at least once after the client has closed the connection. Running requests should stop waiting for data.
     fn on_client_closed(&mut self) {}
+
+    /// Called when the connection closes because of something that the client has sent.
+    fn on_rejected(&mut self, _code: ErrorCode, _reason: &str) {}
 
     /// Ready when the connection should be closed to make the client refresh its metadata. The dispatched requests
     /// still get their responses, and later requests are discarded. Called whenever the connection is polled.

@@ -148,6 +148,8 @@ api_keys! {
     ReadQuarantine = 32014, 0;
     AlterMaintenance = 32020, 0;
     ReportShareProgress = 32030, 0;
+    DescribeClients = 32040, 0;
+    DescribeGroupHistory = 32041, 0;
 }
 
 impl ApiKey {
@@ -155,8 +157,8 @@ impl ApiKey {
         self as i16
     }
 
-    /// Whether only Raftsman has this API. ApiVersions omits such APIs, because clients infer Kafka's
-    /// release from it. Senders check `raftsman.metadata.version` instead.
+    /// Whether only Raftsman has this API. ApiVersions lists such APIs only on request, because clients infer Kafka's
+    /// release from it. Releases before 0.6.0 never list them, so senders check `raftsman.metadata.version` for the older APIs.
     pub fn is_extension(self) -> bool {
         self >= ApiKey::AlterLink
     }

@@ -8,6 +8,7 @@
 mod api_key;
 mod error;
 mod frame;
+pub mod group_event_kind;
 mod header;
 mod message;
 pub mod messages;

@@ -25,11 +25,16 @@ pub fn confirm(is_confirmed: bool, question: &str) -> Result<(), Failure> {
     }
 }
 
+/// Control characters, and those that reverse the direction of the following text.
+fn is_unprintable(character: char) -> bool {
+    character.is_control() || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 /// Escapes the characters that would break a line or control the terminal.
 pub(crate) fn printable(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
-        if character.is_control() { escaped.extend(character.escape_debug()) } else { escaped.push(character) }
+        if is_unprintable(character) { escaped.extend(character.escape_debug()) } else { escaped.push(character) }
     }
     escaped
 }
@@ -45,21 +50,28 @@ pub struct Format {
 impl Format {
     pub fn rows(self, titles: &[&'static str], rows: &[Value]) {
         if self.json {
-            return say!("{}", Value::from(rows));
+            return say!("{}", Format::json_line(&rows.into()));
         }
-        let mut table = Table::new(TableStyle::Blanks, &Vec::from_iter(titles.iter().map(|title| (*title, 0))));
-        let members = Vec::from_iter(titles.iter().map(|title| title.to_ascii_lowercase().replace('-', "_")));
-        for row in rows {
-            table.push_row(members.iter().map(|member| cell(&row[member])).collect());
+        table_lines(titles, rows).iter().for_each(|line| say!("{line}"));
+    }
+
+    /// JSON leaves some characters unescaped that control a terminal.
+    pub fn json_line(value: &Value) -> String {
+        let mut line = String::new();
+        for character in value.to_string().chars() {
+            if is_unprintable(character) {
+                line += &format!("\\u{:04x}", character as u32)
+            } else {
+                line.push(character)
+            }
         }
-        // Names are never shortened, because people copy them into the next command.
-        table.lines().iter().for_each(|line| say!("{line}"));
+        line
     }
 
     /// Prints an object. Each section names a member that is a list, and the columns of that list.
     pub fn sections(self, object: &Value, titles: &[&'static str], sections: &[(&str, &[&'static str])]) {
         if self.json {
-            return say!("{object}");
+            return say!("{}", Format::json_line(object));
         }
         self.rows(titles, std::slice::from_ref(object));
         for (member, titles) in sections {
@@ -77,6 +89,16 @@ impl Format {
             false => say!("{verb} {kind} {name}."),
         }
     }
+}
+
+/// Names are never shortened, because people copy them into the next command.
+pub(crate) fn table_lines(titles: &[&'static str], rows: &[Value]) -> Vec<String> {
+    let mut table = Table::new(TableStyle::Blanks, &Vec::from_iter(titles.iter().map(|title| (*title, 0))));
+    let members = Vec::from_iter(titles.iter().map(|title| title.to_ascii_lowercase().replace('-', "_")));
+    for row in rows {
+        table.push_row(members.iter().map(|member| cell(&row[member])).collect());
+    }
+    table.lines()
 }
 
 fn cell(value: &Value) -> String {

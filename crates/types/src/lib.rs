@@ -33,7 +33,7 @@ pub use log_limiter::{LogKey, LogLimiter};
 pub use pause::PauseDetector;
 pub use scram::{ScramCredential, ScramMechanism};
 pub use subject::SubjectNameStrategy;
-pub use text::{listed, listed_of, plural, size, span};
+pub use text::{listed, listed_of, plural, size, span, truncated};
 pub use time::{MonotonicTime, WallTime};
 pub use topic::{InvalidTopicName, TopicIdPartition, TopicPartition, is_internal_topic, validate_topic_name};
 pub use user_groups::UserGroups;

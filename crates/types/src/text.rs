@@ -1,5 +1,7 @@
 //! Lists and plurals in messages.
 
+use std::borrow::Cow;
+
 /// `a, b and 3 more`, with at most `max_shown` names.
 pub fn listed(names: impl IntoIterator<Item = impl ToString>, max_shown: usize) -> String {
     let mut names = names.into_iter().fuse();
@@ -16,6 +18,14 @@ pub fn listed_of(shown: &[String], total: usize) -> String {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),
     }
+}
+
+/// Shortens a text to at most `max_bytes`, which include the `…` that marks the cut.
+pub fn truncated(text: &str, max_bytes: usize) -> Cow<'_, str> {
+    if text.len() <= max_bytes {
+        return text.into();
+    }
+    format!("{}…", &text[..text.floor_char_boundary(max_bytes.saturating_sub('…'.len_utf8()))]).into()
 }
 
 /// The suffix of a regular noun for this count.

@@ -27,6 +27,18 @@ tests:
           - exp_labels: {severity: warning, namespace: a, consumergroup: billing, topic: orders}
             exp_annotations: {summary: "The offset of group billing in orders is out of range, so it may have missed records: see raftsman groups describe", runbook: raftsman docs RaftsmanConsumerOutOfRange}
 
+  - name: members keep timing out
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_group_member_timeouts_total{namespace="a", instance="kafka-0", group="billing"}', values: 1+1x10}
+      - {series: 'raftsman_group_member_timeouts_total{namespace="a", instance="kafka-0", group="shipping"}', values: 1x5 2x5}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RaftsmanGroupMembersTimeOut
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: a, group: billing}
+            exp_annotations: {summary: "Members of group billing keep timing out: see raftsman groups history", runbook: raftsman docs RaftsmanGroupMembersTimeOut}
+
   - name: a transaction outlasts the longest timeout
     interval: 1m
     input_series:

@@ -51,7 +51,10 @@ impl<S: Node> Context<S> {
     /// Whether the caller has the permission. A denial is logged.
     pub fn is_authorized(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.assert_declared(operation, resource.resource_type());
-        self.run_authorizer(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource))
+        let is_allowed =
+            self.run_authorizer(|authorizer, image| authorizer.is_authorized(image, &self.caller, operation, resource));
+        self.note_authorization(operation, resource, is_allowed);
+        is_allowed
     }
 
     /// Like `is_authorized`, but logs no denial. Used for implicit checks, such as filtering a list.

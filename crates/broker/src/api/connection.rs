@@ -11,12 +11,14 @@ use futures::FutureExt;
 use futures::future::lazy;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, ResponseBudget};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
-use raftsman_types::Caller;
+use raftsman_types::{Caller, ErrorCode};
 
 use super::connection_state::ConnectionState;
 use super::registry::{APIS, Api, Call, reject_version};
 use super::steering::FailureWatch;
 use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
+use crate::clients::{Failure, Identity, Registration, Subject};
+use crate::peers::is_of_broker;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
 use crate::steering::rules::Client;
 
@@ -32,6 +34,8 @@ struct ClientConnection {
     by_key: Arc<[Option<&'static Api>]>,
     peer: Arc<Peer>,
     shared: Arc<ConnectionState>,
+    registration: Registration,
+    is_identified: bool,
     quotas: ConnectionQuotas,
     /// Whether the last request exceeded the client's remaining `producer_byte_rate` quota. If so, throttling is
     /// likely, so the broker reads no further request from this connection while earlier requests are running.
@@ -60,11 +64,14 @@ impl Dispatcher for Registry {
     }
 
     fn connected(&self, peer: &Arc<Peer>) -> Box<dyn ConnectionDispatcher> {
+        let shared = Arc::new(ConnectionState { clients: Some(self.state.clients.clone()), ..Default::default() });
         Box::new(ClientConnection {
             state: self.state.clone(),
             by_key: self.by_key.clone(),
             peer: peer.clone(),
-            shared: Arc::default(),
+            registration: self.state.clients.register(peer.address.ip(), &shared.activity),
+            is_identified: false,
+            shared,
             quotas: ConnectionQuotas::new(
                 self.state.quotas.clone(),
                 peer.listener == self.state.config.inter_broker_listener,
@@ -82,7 +89,15 @@ impl ClientConnection {
         of_kafka.or_else(|| APIS.iter().find(|api| api.key.code() == code))
     }
 
-    fn prepare(&mut self, frame: Bytes, caller: &Caller, has_quotas: bool) -> Result<Dispatched, CloseReason> {
+    /// A connection belongs to the client of its first authenticated request.
+    fn identify(&self, caller: &Caller) {
+        match caller.client_id.as_deref().is_some_and(|id| is_of_broker(&self.state.metadata.load(), id)) {
+            true => self.registration.withdraw(),
+            false => self.shared.activity.0.lock().identity = Some(Identity::of(caller, self.peer.address.ip())),
+        }
+    }
+
+    fn prepare(&mut self, frame: Bytes, caller: &Caller, is_authenticated: bool) -> Result<Dispatched, CloseReason> {
         let request_bytes = frame.len();
         let mut body = Reader::new(frame);
         let header = RequestHeader::decode(&mut body)
@@ -95,12 +110,17 @@ impl ClientConnection {
             }));
         };
         let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
-        let quotas = if has_quotas { self.quotas.of(&caller)? } else { CallerQuotas::default() };
+        if is_authenticated && !std::mem::replace(&mut self.is_identified, true) {
+            self.identify(&caller);
+        }
+        let quotas = if is_authenticated { self.quotas.of(&caller)? } else { CallerQuotas::default() };
         if !api.serves(version) {
             return reject_version(api, &header);
         }
         self.is_near_quota = !quotas.fits_produce(if api.key == ApiKey::Produce { request_bytes } else { 0 });
         let context = Arc::new(Context {
+            api: api.key,
+            has_failed: Default::default(),
             caller,
             quotas,
             permissions: api.permissions,
@@ -152,6 +172,11 @@ impl ConnectionDispatcher for ClientConnection {
 
     fn on_client_closed(&mut self) {
         self.shared.is_closed.store(true, Ordering::Relaxed);
+    }
+
+    fn on_rejected(&mut self, code: ErrorCode, reason: &str) {
+        let subject = if code == ErrorCode::SaslAuthenticationFailed { Subject::None } else { Subject::Any };
+        self.shared.activity.0.lock().on_failure(Failure::new(None, code, subject, reason, self.state.clients.now()));
     }
 
     fn min_idle_timeout(&self) -> Duration {

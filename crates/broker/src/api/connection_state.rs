@@ -1,8 +1,8 @@
 //! What the requests of one connection share.
 
 use std::future::poll_fn;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use futures::task::AtomicWaker;
@@ -10,6 +10,7 @@ use futures::task::AtomicWaker;
 use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
 use super::steering::Disconnect;
+use crate::clients::{Clients, SharedActivity};
 use crate::coordinator::CommitOrder;
 use crate::share::ShareConnection;
 use crate::steering::Software;
@@ -26,6 +27,9 @@ pub struct ConnectionState {
     pub is_closed: AtomicBool,
     pub disconnect: Disconnect,
     pub lookups: QueuedLookups,
+    pub activity: Arc<SharedActivity>,
+    /// `None` on a controller's listener, which records no activity.
+    pub clients: Option<Arc<Clients>>,
 }
 
 /// The Metadata and FindCoordinator requests that wait for earlier requests of their connection.

@@ -1,15 +1,17 @@
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use raftsman_link::LinkService;
 use raftsman_metadata::{MetadataImage, Right};
 use raftsman_net::{Peer, ResponseBudget};
-use raftsman_protocol::Str;
+use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::{Caller, Principal};
 
 use super::advertised_hosts::AdvertisedHosts;
 use super::blocked_offsets::BlockedOffsets;
 use super::connection_state::ConnectionState;
 use super::fetch_sessions::FetchSessions;
+use crate::clients::Clients;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{
@@ -26,12 +28,15 @@ use raftsman_replica::ReplicaManager;
 
 /// The context passed to every request handler. `S` is the state of the broker or controller that serves the request.
 pub struct Context<S = BrokerState> {
+    pub api: ApiKey,
     pub caller: Caller,
     /// The permissions that the handler may check, as declared in the API registry. Debug builds panic on any other
     /// check.
     pub permissions: &'static [Right],
     pub peer: Arc<Peer>,
     pub connection: Arc<ConnectionState>,
+    /// Whether a failure of this request is in the connection's activity.
+    pub has_failed: AtomicBool,
     pub quotas: CallerQuotas,
     pub state: Arc<S>,
 }
@@ -108,4 +113,5 @@ pub struct BrokerState {
     pub lag_memory: crate::lag::LagMemory,
     pub quotas: Arc<ClientQuotas>,
     pub requests: RequestMetrics,
+    pub clients: Arc<Clients>,
 }

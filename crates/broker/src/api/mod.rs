@@ -8,6 +8,7 @@ mod admin;
 mod advertised_hosts;
 mod authorize;
 mod blocked_offsets;
+mod client_activity;
 mod cluster;
 mod cluster_view;
 mod connection;

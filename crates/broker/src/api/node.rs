@@ -19,7 +19,7 @@ pub trait Node {
     /// The cluster's id, once it is known.
     fn cluster_id(&self) -> Option<Arc<str>>;
     /// The APIs that this listener serves, with their lowest and highest versions.
-    fn apis(&self) -> Vec<(ApiKey, i16, i16)>;
+    fn apis(&self, lists_extensions: bool) -> Vec<(ApiKey, i16, i16)>;
     /// Returns the request metrics of this listener.
     fn requests(&self) -> &RequestMetrics;
 }

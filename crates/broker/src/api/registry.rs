@@ -19,7 +19,6 @@ use super::{
 use crate::cluster::{ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
-use crate::quotas::CallerQuotas;
 
 /// The longest time for which a throttled connection is muted. The limit is needed because the broker does not notice a
 /// disconnect or a raised quota while the connection is muted.
@@ -209,6 +208,9 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(ApiKey::DescribeQuarantine, 0..=0, cluster::quarantine::describe, needs Describe Cluster,
         asks [Describe Topic]),
     api!(ApiKey::ReadQuarantine, 0..=0, cluster::quarantine::read, needs Alter Cluster, asks [Read Topic]),
+    api!(reading ApiKey::DescribeClients, 0..=0, cluster::describe_clients::handle, needs Describe Cluster,
+        asks [Describe Topic, Describe Group, Describe TransactionalId]),
+    api!(ApiKey::DescribeGroupHistory, 0..=0, groups::describe_group_history::handle, needs Describe Group),
     api!(ApiKey::VerifyReplicas, 0..=0, cluster::verify_replicas::handle, needs Alter Cluster),
     api!(ApiKey::SkipCorruptRecords, 0..=0, cluster::skip_corrupt_records::handle, asks [Alter Cluster]),
 ];
@@ -230,7 +232,7 @@ impl Node for BrokerState {
         self.broker_status.cluster_id()
     }
 
-    fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
+    fn apis(&self, lists_extensions: bool) -> Vec<(ApiKey, i16, i16)> {
         // Do not advertise the APIs of a disabled group protocol. Clients choose the newer protocol whenever it is
         // offered, and would then fail.
         let has_consumer_groups = groups::serves_consumer_groups(self);
@@ -248,7 +250,7 @@ impl Node for BrokerState {
             ApiKey::StreamsGroupHeartbeat
             | ApiKey::StreamsGroupDescribe
             | ApiKey::StreamsGroupTopologyDescriptionUpdate => has_streams_groups,
-            key => !key.is_extension(),
+            key => lists_extensions || !key.is_extension(),
         };
         APIS.iter().filter(is_offered).map(|api| (api.key, api.min_version, api.max_version)).collect()
     }
@@ -284,23 +286,23 @@ impl Call {
         let body = self.take_body();
         let version = self.version;
         let handling = pin!(async { Ok(handle(&context, decode(body, version)?, version).await?.into().untyped()) });
-        self.complete(R::KEY, &context.quotas, context.state.requests(), handling).await
+        self.complete(&context, handling).await
     }
 
-    /// Runs the handler, charges the quotas, records the metrics and encodes the response. This is the non-generic part
-    /// of [`Call::serve`].
+    /// Runs the handler, charges the quotas, records the metrics and encodes the response. This is the part of
+    /// [`Call::serve`] that is not compiled for each request type.
     async fn complete(
         &self,
-        key: ApiKey,
-        quotas: &CallerQuotas,
-        metrics: &RequestMetrics,
+        context: &Context<impl Node>,
         handling: Pin<&mut dyn Future<Output = Handled>>,
     ) -> Result<Reply, CloseReason> {
-        let began = Instant::now();
+        let (key, quotas, began) = (context.api, &context.quotas, Instant::now());
         let for_bytes = if key == ApiKey::Produce { quotas.charge_produce(self.request_bytes) } else { Duration::ZERO };
         let (outcome, for_time) = quotas.charge_time(handling).await;
         let HandlerResponse { response, throttle, memory } = outcome?;
-        metrics.record_request(key, began.elapsed(), response.as_deref());
+        let now = Instant::now();
+        let error = context.state.requests().record_request(key, now - began, response.as_deref());
+        context.note_response(self.version, error, now);
         let for_mutations = quotas.record_controller_throttle(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
         let throttle = pause.min(MAX_MUTE);

@@ -117,6 +117,7 @@ pub(super) fn start(
         markers: transactions.markers().clone(),
         transactions,
         requests: RequestMetrics::default(),
+        clients: Arc::default(),
     });
     let threads = Arc::new(NetworkThreads::start(config.network.clone(), Arc::new(Registry::new(state.clone())))?);
     crate::conditions::watch(&state);
@@ -355,7 +356,7 @@ fn registration(state: &BrokerState) -> Registration {
     let mut listeners: Vec<Listener> = config.listeners.iter().map(endpoint).collect();
     listeners.sort_by_key(|listener| listener.name != config.inter_broker_listener);
     let mut features = raftsman_metadata::features::SUPPORTED.to_vec();
-    features.push((raftsman_metadata::features::BROKER_BEHAVIOR, 0, 1));
+    features.push((raftsman_metadata::features::BROKER_BEHAVIOR, 0, 2));
     features.extend(config.serves_schemas.then_some(crate::schemas::SERVES_SCHEMAS));
     Registration {
         listeners,

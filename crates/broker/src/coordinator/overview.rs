@@ -4,6 +4,7 @@ use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::groups::{Reply, Request, StoredGroup};
 use raftsman_metadata::ShardBytes;
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_group_history::DescribeGroupHistoryResponse;
 use raftsman_types::TopicIdPartition;
 
 use super::{CoordinatorService, RequestContext, ShareStateService, TransactionService};
@@ -34,6 +35,18 @@ impl CoordinatorService {
     /// Returns `None` unless this broker coordinates the group and has loaded it.
     pub(crate) fn inspect_group<T>(&self, name: &str, look: impl FnOnce(&StoredGroup) -> T) -> Option<T> {
         self.runtime.driver_of(name).ok()?.inspect(|state| state?.group(name).map(look))
+    }
+
+    /// Adds a group's events to the response. Returns false unless this broker coordinates the group.
+    pub(crate) fn add_history(&self, group: &str, response: &mut DescribeGroupHistoryResponse) -> bool {
+        response.now_ms = self.runtime.now().wall.0;
+        let driver = self.runtime.driver_of(group);
+        driver.is_ok_and(|driver| self.runtime.histories.lock().describe(driver.at.partition, group, response))
+    }
+
+    /// How often members have timed out, for the groups in which that has happened.
+    pub fn member_timeouts(&self) -> Vec<(Str, u64)> {
+        self.runtime.histories.lock().timeouts().map(|(group, count)| (group.clone(), count)).collect()
     }
 
     /// Returns the number of groups that this broker coordinates, by type and state. Waits until pending group changes

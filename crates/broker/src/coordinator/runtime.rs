@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use raftsman_coordinator::CoordinatorMetrics;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
+use raftsman_coordinator::{CoordinatorMetrics, GroupHistories, Incident};
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::sync::{Mutex, RwLock};
 use raftsman_env::thread::available_parallelism;
@@ -61,6 +61,8 @@ pub(super) struct Runtime<M: Machine> {
     message_max_bytes: usize,
     limits: RwLock<Limits>,
     incidents: Mutex<IncidentLog>,
+    /// Only the group coordinator has events for it.
+    pub histories: Mutex<GroupHistories>,
     broker_id: BrokerId,
     response_timeout: Duration,
     clock: Arc<dyn Clock>,
@@ -101,6 +103,7 @@ impl<M: Machine> Runtime<M> {
             message_max_bytes: config.message_max_bytes,
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
             incidents: Mutex::default(),
+            histories: Mutex::default(),
             metrics: CoordinatorMetrics::default(),
             budgets: config.budgets,
             broker_id: config.broker_id,
@@ -194,6 +197,16 @@ impl<M: Machine> Runtime<M> {
 
     pub fn limits(&self) -> Limits {
         *self.limits.read()
+    }
+
+    /// Adds a group's event to its history, before the log's rate limit applies.
+    pub fn report_incident(&self, at: TopicIdPartition, incident: Incident, now: Now) {
+        if let Incident::Group { group, event, .. } = &incident {
+            self.histories.lock().record(at.partition, group, event, now.wall);
+        }
+        if incident.is_logged() {
+            self.report(incident.into());
+        }
     }
 
     /// Logs `line`. If many similar lines were logged recently, only counts the line for a later summary.
@@ -310,8 +323,10 @@ impl<M: Machine> Runtime<M> {
         }
         if let Some(old) = drivers.remove(&changed.at) {
             old.retire();
+            self.histories.lock().drop_shard(changed.at.partition);
         }
         if let Some(epoch) = epoch {
+            self.histories.lock().start_shard(changed.at.partition, self.now().wall);
             let driver = ShardDriver::new(Arc::clone(self), changed.at, epoch);
             drivers.insert(changed.at, Arc::clone(&driver));
             self.load(driver);

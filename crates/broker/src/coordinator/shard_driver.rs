@@ -293,7 +293,7 @@ impl<M: Machine> ShardDriver<M> {
                 Effect::Reply { request, reply } => inner.respond(request, Ok(reply)),
                 Effect::Reject { request, error } => inner.respond(request, Err(error)),
                 Effect::Call(call) => self.start_call(inner.incarnation, call),
-                Effect::Report(incident) => self.runtime.report(incident.into()),
+                Effect::Report(incident) => self.runtime.report_incident(self.at, incident, now),
                 Effect::Append { write, transaction, records } => match self.append(now, transaction, &records) {
                     Written::All(last_offset) => {
                         M::count(&records, &self.runtime.metrics);

@@ -22,7 +22,7 @@ pub(crate) fn is_of_broker(image: &MetadataImage, client_id: &str) -> bool {
 
 /// Strips the incarnation ID from a broker's client ID, so that logs and metrics do not reveal it. The ID is stripped
 /// even if this node's metadata does not have it, because it may belong to a broker that has just registered.
-pub(crate) fn without_incarnation(client_id: &str) -> &str {
+pub fn without_incarnation(client_id: &str) -> &str {
     let incarnation = split(client_id).map(|(_, rest)| rest).filter(|rest| rest.parse::<Uuid>().is_ok());
     incarnation.and_then(|rest| client_id.strip_suffix(rest)?.strip_suffix('-')).unwrap_or(client_id)
 }

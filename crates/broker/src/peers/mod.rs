@@ -20,8 +20,8 @@ mod share_state;
 mod tests;
 
 pub(crate) use batches::Batches;
-pub use client_id::of_broker as broker_client_id;
-pub(crate) use client_id::{is_of_broker, without_incarnation};
+pub(crate) use client_id::is_of_broker;
+pub use client_id::{of_broker as broker_client_id, without_incarnation};
 pub use consoles::Consoles;
 pub use error::PeerError;
 pub(crate) use markers::Marker;

@@ -12,6 +12,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_share_group_offsets::HeldRecords;
 use raftsman_replica::{Clock, DataWaker, ReplicaManager, ReplicaRole, SystemClock};
 use raftsman_types::{Counter, ErrorCode, LeaderEpoch, MonotonicTime, TopicIdPartition};
 use tokio::sync::watch;
@@ -337,6 +338,10 @@ impl Driver {
             is_known.then(|| machine.waiting(now, self.shared.replicas.wall_time(), &limits))
         };
         self.is_current().then(|| self.change(summarize).0)?
+    }
+
+    pub(super) fn held(self: &Arc<Self>, limit: usize) -> Vec<HeldRecords> {
+        self.change(|machine, now| machine.held(now, limit)).0
     }
 
     /// Drops the state of records that were deleted from the log. Does nothing while the log start offset is

@@ -9,9 +9,12 @@ use futures::{StreamExt, stream};
 use raftsman_coordinator::share_partition::WaitingSummary;
 use raftsman_env::time::{Instant, sleep};
 use raftsman_protocol::Str;
+use raftsman_protocol::messages::describe_share_group_offsets::HeldRecords;
 use raftsman_types::TopicIdPartition;
 
 use super::{Driver, Inner, ShareGroupSettings, ShareService};
+
+const MAX_HELD_RANGES: usize = 50;
 
 /// The maximum number of waiting records in all share partitions on a broker. Each record takes up to about 500 bytes.
 const MAX_WAITING_PER_BROKER: i64 = 250_000;
@@ -56,6 +59,14 @@ impl ShareService {
     /// partition.
     pub fn waiting(&self, group: &Str, at: TopicIdPartition) -> Option<WaitingSummary> {
         self.summarize(&self.loaded(group, at)?)
+    }
+
+    /// The first running and retrying records. There are none while the share partition is not loaded. Returns `None` unless
+    /// this broker leads the partition.
+    pub(crate) fn held(&self, group: &Str, at: TopicIdPartition) -> Option<Vec<HeldRecords>> {
+        self.0.shared.leader_epoch(at)?;
+        let driver = self.loaded(group, at).filter(|driver| driver.is_current());
+        Some(driver.map(|driver| driver.held(MAX_HELD_RANGES)).unwrap_or_default())
     }
 
     pub(super) fn summarize(&self, driver: &Arc<Driver>) -> Option<WaitingSummary> {

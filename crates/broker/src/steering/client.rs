@@ -1,5 +1,9 @@
 use std::sync::Arc;
 
+use raftsman_types::truncated;
+
+const MAX_SOFTWARE_BYTES: usize = 100;
+
 /// The client libraries that brokers treat differently.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ClientKind {
@@ -41,6 +45,7 @@ impl Software {
         } else {
             ClientKind::of_client_id(name)
         };
-        Software { name: name.into(), version: version.into(), kind }
+        let [name, version] = [name, version].map(|text| truncated(text, MAX_SOFTWARE_BYTES).into());
+        Software { name, version, kind }
     }
 }

@@ -19,7 +19,7 @@ const UNREGISTER_CONTROLLER_VERSION: i16 = 0;
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 /// The first version in which a feature may start at level 0.
-const API_VERSIONS_VERSION: i16 = 4;
+pub(super) const API_VERSIONS_VERSION: i16 = 4;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeDescription {

@@ -1,6 +1,7 @@
 //! Administrative calls on [`Client`], one file per subject. This file holds the shared retry and routing logic.
 
 mod acls;
+mod applications;
 mod cluster;
 mod configs;
 mod consumer_groups;

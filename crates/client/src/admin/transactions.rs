@@ -57,6 +57,8 @@ pub struct TransactionDescription {
     pub started_ms: Option<i64>,
     /// The partitions in the open transaction.
     pub partitions: Vec<TopicPartition>,
+    /// The producer's client ID and host. Kafka does not know them, nor does a new coordinator.
+    pub client: Option<(String, String)>,
 }
 
 /// A transaction to abort in one partition.
@@ -104,7 +106,10 @@ impl Client {
     /// # Errors
     /// `TRANSACTIONAL_ID_NOT_FOUND`, another error, or no server responded.
     pub async fn describe_transaction(&self, transactional_id: &str) -> Result<TransactionDescription, ClientError> {
-        let request = DescribeTransactionsRequest { transactional_ids: vec![Str::copy_from(transactional_id)] };
+        let request = DescribeTransactionsRequest {
+            transactional_ids: vec![Str::copy_from(transactional_id)],
+            includes_clients: true,
+        };
         let ask = async || {
             let key = CoordinatorKey::Transaction(transactional_id);
             let (coordinator, connection) = self.coordinator(key).await?;
@@ -186,5 +191,6 @@ fn description(coordinator: i32, state: &TransactionState) -> TransactionDescrip
         timeout_ms: state.transaction_timeout_ms,
         started_ms: (started >= 0).then_some(started),
         partitions: partitions.into_keys().collect(),
+        client: (!state.client_host.is_empty()).then(|| (state.client_id.to_string(), state.client_host.to_string())),
     }
 }

@@ -20,9 +20,11 @@ mod demand;
 mod expiry;
 mod offsets;
 mod pace;
+mod rebalances;
 mod rejection;
 mod report;
 mod request;
+mod roster;
 mod serve;
 mod share;
 mod state;
@@ -46,6 +48,7 @@ use connections::{OffsetWriters, RecentClients};
 pub use consumer::Wait;
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
+use rebalances::Rebalances;
 pub use request::{Late, Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
 pub use share::NewSharePartitions;
 use share::WatchedGroups;
@@ -64,6 +67,7 @@ pub struct Groups {
     member_timers: MemberTimers,
     offset_writers: OffsetWriters,
     recent_clients: RecentClients,
+    rebalances: Rebalances,
     expiry: ExpirySchedule,
     /// The latest cluster metadata, used to look up topics and per-group settings.
     image: Arc<MetadataImage>,
@@ -171,10 +175,9 @@ impl Machine for Groups {
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),
-            Input::Timer(group_id, Timer::Member(id, wait)) => self.on_member_timer(ctx, &group_id, &id, wait),
             Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &group_id),
             Input::Timer(group_id, Timer::AddedPartitions) => self.start_added_partitions(ctx, &group_id),
-            Input::Timer(group_id, timer) => self.on_classic_timer(ctx, &group_id, &timer),
+            Input::Timer(group_id, timer) => self.on_group_timer(ctx, &group_id, &timer),
             Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, topics),
             Input::TopicsChanged(image) => self.on_topics_changed(ctx, image),
             Input::CallResult(CallResult::TopicsCreated { group_id, failure }) => {
@@ -221,6 +224,7 @@ impl Machine for Groups {
             | Record::Streams { group, change: StreamsChange::Epoch(None) } => {
                 self.topic_changes.forget(group);
                 self.orphaned.remove(group);
+                self.rebalances.remove(group);
                 self.streams.remove(group);
                 self.share_initializations.remove(group);
                 self.share_groups.remove(group);
@@ -344,6 +348,7 @@ impl Groups {
         // A group whose generation is above 0 (`is_untouched` is false) is kept even without a stored record, because
         // the write of its first record may still be in flight.
         if !has_record && group.is_untouched() {
+            self.rebalances.remove(group_id);
             self.classic.remove(group_id);
         }
     }

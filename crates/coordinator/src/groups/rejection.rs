@@ -1,3 +1,4 @@
+use raftsman_protocol::messages::describe_group_history::DescribeGroupHistoryResponse;
 use raftsman_protocol::messages::describe_groups::DescribedGroup;
 use raftsman_protocol::messages::heartbeat::HeartbeatResponse;
 use raftsman_protocol::messages::leave_group::LeaveGroupResponse;
@@ -75,6 +76,10 @@ impl Request {
             Request::DescribeStreamsGroup(group_id) => {
                 Reply::DescribeStreamsGroup(Box::new(streams::rejected_description(group_id, error, None)))
             }
+            Request::DescribeWaits(_) => Reply::DescribeWaits(Box::new(DescribeGroupHistoryResponse {
+                error_code: error.code(),
+                ..DescribeGroupHistoryResponse::default()
+            })),
             Request::ListGroups => Reply::ListGroups(Err(error)),
             Request::DeleteGroup(_) => Reply::DeleteGroup(error),
         }

@@ -4,6 +4,7 @@ use raftsman_protocol::messages::consumer_group_describe;
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
+use raftsman_protocol::messages::describe_group_history::DescribeGroupHistoryResponse;
 use raftsman_protocol::messages::describe_groups::DescribedGroup;
 use raftsman_protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
@@ -64,6 +65,8 @@ pub enum Request {
     StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest, Subscriber),
     /// Describes a streams group and its members.
     DescribeStreamsGroup(Str),
+    /// Describes the members and the transactions that a group is waiting for.
+    DescribeWaits(Str),
     /// Lists the groups of this `__consumer_offsets` partition.
     ListGroups,
     /// Deletes a group with its offsets.
@@ -97,6 +100,7 @@ pub enum Reply {
     ShareGroupTopics(Result<ShareGroupTopics, ErrorCode>),
     StreamsGroupHeartbeat(Box<StreamsGroupHeartbeatResponse>),
     DescribeStreamsGroup(Box<streams_group_describe::DescribedGroup>),
+    DescribeWaits(Box<DescribeGroupHistoryResponse>),
     ListGroups(Result<Vec<ListedGroup>, ErrorCode>),
     DeleteGroup(ErrorCode),
     /// Instead of any other response. The request has had no effect, and its connection has to be closed.
@@ -139,6 +143,7 @@ impl Request {
             | Request::DescribeShareGroup(group_id)
             | Request::ShareGroupTopics(group_id, _)
             | Request::DescribeStreamsGroup(group_id)
+            | Request::DescribeWaits(group_id)
             | Request::DeleteGroup(group_id) => Some(group_id),
             Request::ShareGroupHeartbeat(request) => Some(&request.group_id),
             Request::StreamsGroupHeartbeat(request, _) => Some(&request.group_id),

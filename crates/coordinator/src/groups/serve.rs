@@ -29,23 +29,21 @@ impl Groups {
             ctx.reply(origin.request, request.rejection(origin.version, error));
             return;
         }
-        if let Some(group_id) = request.group_id() {
-            if origin.connection.is_some_and(|connection| !self.recent_clients.admit(connection, request)) {
-                let late = Late { group_id: group_id.clone(), is_contested: false };
-                return ctx.reply(origin.request, Reply::Late(late));
-            }
-            if request.reads_offsets() {
-                ctx.depend_on([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
-            } else {
-                ctx.depend_on([Subject::Members(group_id.clone())]);
-            }
+        let Some(group_id) = request.group_id() else { return self.dispatch(ctx, origin, request, rng) };
+        if origin.connection.is_some_and(|connection| !self.recent_clients.admit(connection, request)) {
+            let late = Late { group_id: group_id.clone(), is_contested: false };
+            return ctx.reply(origin.request, Reply::Late(late));
         }
-        let before = self.classic_before(request);
+        if request.reads_offsets() {
+            ctx.depend_on([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);
+        } else {
+            ctx.depend_on([Subject::Members(group_id.clone())]);
+        }
+        self.report_rebalance_end(ctx, group_id);
+        let before = self.before(ctx.state, group_id, request);
         self.dispatch(ctx, origin, request, rng);
-        self.report_rebalance(ctx, origin, request, before);
-        if let Some(group_id) = request.group_id() {
-            self.settle_classic(ctx, group_id);
-        }
+        self.report_request(ctx, origin, group_id, request, before);
+        self.settle_classic(ctx, group_id);
     }
 
     fn dispatch(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &Request, rng: &mut dyn Rng) {
@@ -90,6 +88,9 @@ impl Groups {
                 self.streams_heartbeat(ctx, origin, heartbeat, creator);
             }
             Request::DescribeStreamsGroup(group_id) => self.describe_streams_group(ctx, origin, group_id),
+            Request::DescribeWaits(group_id) => {
+                ctx.reply(origin.request, Reply::DescribeWaits(Box::new(self.describe_waits(ctx, group_id))));
+            }
             Request::ListGroups => {
                 ctx.depend_on_all();
                 ctx.reply(origin.request, Reply::ListGroups(Ok(self.list(ctx.stored))));

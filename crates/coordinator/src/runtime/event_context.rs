@@ -89,9 +89,21 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }
 
-    /// Queues an incident for the application log. The incident is dropped if this step's records cannot be appended.
+    /// Queues an incident for the application log or a group's history. The incident is dropped if this step's records cannot be appended.
     pub fn report(&mut self, incident: Incident) {
         self.incidents.push(incident);
+    }
+
+    pub fn reported(&self) -> &[Incident] {
+        &self.incidents
+    }
+
+    /// Returns the response to a request, if this step has queued it.
+    pub fn reply_to(&self, request: RequestId) -> Option<&M::Reply> {
+        self.outgoing.iter().find_map(|(outgoing, _)| match outgoing {
+            Outgoing::Reply(to, reply) if *to == request => Some(reply),
+            _ => None,
+        })
     }
 
     /// Returns the records that this step has written so far. They have not been applied to `state` yet.

@@ -78,6 +78,11 @@ impl<M: Machine> Stored<M> {
         records.filter(|record| record.subject() == *subject).collect()
     }
 
+    /// The producers whose open transactions have records with this [`Record::Subject`].
+    pub fn pending_producers(&self, subject: &<M::Record as Record>::Subject) -> Vec<ProducerId> {
+        self.pending.producers_of(subject).into_iter().collect()
+    }
+
     /// Like [`pending`](Self::pending), but returns only the records with this key.
     pub fn pending_of_key(&self, key: &<M::Record as Record>::Key) -> impl Iterator<Item = &M::Record> + use<'_, M> {
         let latest = self.latest(key);

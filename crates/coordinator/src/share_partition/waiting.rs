@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use raftsman_protocol::messages::describe_share_group_offsets::HeldRecords;
 use raftsman_types::{MonotonicTime, Offset, WallTime};
 
 use super::{Kind, Limits, MAX_UNFINISHED, SharePartition, Status};
@@ -120,6 +121,28 @@ impl SharePartition {
             Status::Backoff(until) if until > now => Some((first..span.last + 1, until.since(now))),
             _ => None,
         })
+    }
+
+    /// The records that are being processed, and then those that wait for a retry, each at most `limit` ranges with the
+    /// earliest deadlines.
+    pub fn held(&self, now: MonotonicTime, limit: usize) -> Vec<HeldRecords> {
+        let spans = [Kind::Acquired, Kind::Backoff].map(|kind| self.spans.of_kind(kind).take(limit));
+        let held = spans.into_iter().flatten().filter_map(|(first_offset, span)| {
+            let (member_id, until) = match &span.status {
+                Status::Acquired { member, until } => (Some(member.clone()), *until),
+                Status::Backoff(until) if *until > now => (None, *until),
+                _ => return None,
+            };
+            let remaining_ms = i64::try_from(until.since(now).as_millis()).unwrap_or(i64::MAX);
+            Some(HeldRecords {
+                first_offset,
+                last_offset: span.last,
+                member_id,
+                deliveries: span.deliveries,
+                remaining_ms,
+            })
+        });
+        held.collect()
     }
 
     /// The first offset that the leader has not read for the group.

@@ -60,6 +60,6 @@ impl NewestConnections {
 }
 
 /// Partition leaders and group coordinators also send AddPartitionsToTxn, over connections that they keep.
-fn is_from_producer(request: &Request) -> bool {
+pub(super) fn is_from_producer(request: &Request) -> bool {
     !matches!(request, Request::AddPartitions(added) if added.verify_only || added.bumps_epoch)
 }

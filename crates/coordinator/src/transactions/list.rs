@@ -26,6 +26,7 @@ pub(super) fn describe(id: &Str, stored: &Transaction, left: Option<&[Partition]
         producer_id: stored.producer.id.0,
         producer_epoch: stored.producer.epoch.0,
         topics: topics.into_iter().map(|(topic, partitions)| TopicData { topic: topic.clone(), partitions }).collect(),
+        ..DescribedTransaction::default()
     }
 }
 

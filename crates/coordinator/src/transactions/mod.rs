@@ -19,6 +19,7 @@ mod footprint;
 mod init_producer_id;
 mod list;
 mod markers;
+mod producer_clients;
 mod record;
 mod rejection;
 mod request;
@@ -44,6 +45,7 @@ use activity::Activity;
 pub use config::TransactionsConfig;
 use connections::NewestConnections;
 use decision::UnusedIds;
+use producer_clients::ProducerClients;
 pub use record::Record;
 pub use request::{
     AddPartitions, Call, CallResult, Filter, ListedTransaction, Markers, Partition, Reply, Request, TopicIds,
@@ -55,6 +57,7 @@ pub use transaction::{DeferredMarkers, State, Status, Transaction};
 pub struct Transactions {
     activities: HashMap<Str, Activity>,
     connections: NewestConnections,
+    clients: ProducerClients,
     unused_ids: UnusedIds,
     expiry: ExpirySchedule,
     /// The number of in-flight calls for deferred markers, by transactional id.
@@ -110,6 +113,7 @@ impl Machine for Transactions {
 
     fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Transactions>, _rng: &mut dyn Rng) {
         self.connections.prune(ctx.state);
+        self.clients.prune(ctx.state);
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request),
             Input::Timer(id, Timer::Wake) => self.wake(ctx, &id),

@@ -6,6 +6,7 @@ use raftsman_types::{ErrorCode, MonotonicTime, ProducerId};
 
 use super::activity::HeldRequest;
 use super::add_partitions::decide_add_partitions;
+use super::connections::is_from_producer;
 use super::decision::{Decided, Decision};
 use super::end_transaction::decide_end_transaction;
 use super::init_producer_id::decide_init_producer_id;
@@ -43,7 +44,7 @@ impl Transactions {
             (Request::Describe(_), Some(stored)) => {
                 let markers = self.activities.get(&id).and_then(|activity| activity.markers.as_ref());
                 let left = markers.and_then(|markers| markers.left.as_deref());
-                ctx.reply(origin.request, Reply::Describe(Box::new(describe(&id, stored, left))));
+                ctx.reply(origin.request, Reply::Describe(Box::new(self.clients.add_to(describe(&id, stored, left)))));
             }
             (Request::Describe(_), None) => {
                 ctx.reply(origin.request, request.rejection(ErrorCode::TransactionalIdNotFound));
@@ -148,6 +149,9 @@ impl Transactions {
         }?;
         if matches!(decision, Decision::Reply(_) | Decision::Write(..) | Decision::EndFirst(_)) {
             self.connections.note(id, stored, origin, request);
+            if is_from_producer(request) {
+                self.clients.note(id, origin);
+            }
         }
         Ok(decision)
     }

@@ -71,7 +71,11 @@ fn check(reply: Reply, version: i16, line: &str) {
         Reply::DescribeStreamsGroup(group) => {
             round_trip(&StreamsGroupDescribeResponse { groups: vec![*group], ..Default::default() }, version, line);
         }
-        Reply::OffsetFetch(_) | Reply::ListGroups(Err(_)) | Reply::DeleteGroup(_) | Reply::ShareGroupTopics(_) => {}
+        Reply::OffsetFetch(_)
+        | Reply::DescribeWaits(_)
+        | Reply::ListGroups(Err(_))
+        | Reply::DeleteGroup(_)
+        | Reply::ShareGroupTopics(_) => {}
         Reply::Late(_) => panic!("all requests share a connection"),
     }
 }

@@ -133,6 +133,8 @@ macro_rules! for_each_request {
             verify_replicas::VerifyReplicasRequest,
             report_share_progress::ReportShareProgressRequest,
             skip_corrupt_records::SkipCorruptRecordsRequest,
+            describe_clients::DescribeClientsRequest,
+            describe_group_history::DescribeGroupHistoryRequest,
             describe_quarantine::DescribeQuarantineRequest,
             read_quarantine::ReadQuarantineRequest,
             alter_maintenance::AlterMaintenanceRequest,

@@ -112,6 +112,7 @@ pub(crate) async fn group(State(console): State<Shared>, user: ConsoleUser, quer
     let mut view = describe(&group, &lags, &stalls);
     view["trend"] = json!(trend(&console, &user, &group, &stalls));
     view["queue"] = group.redriven_queue().or((!group.waiting.is_empty()).then_some(name)).into();
+    super::applications::add_causes(&console, &user, &group, &lags, &mut view).await;
     Ok(Json(view))
 }
 

@@ -8,6 +8,7 @@
 
 mod activity;
 pub(crate) mod admin;
+pub(crate) mod applications;
 pub(crate) mod brokers;
 pub(crate) mod cluster;
 pub(crate) mod dead_letters;

@@ -59,6 +59,9 @@ pub(crate) async fn queue(State(console): State<Shared>, user: ConsoleUser, quer
     status.json["workers"] =
         members.map(|it| json!({ "member_id": it.member_id, "client_id": it.client_id, "host": it.host })).collect();
     status.json["stalled_since"] = console.history.stalls(&queue.name, &user).iter().map(|it| it.since_ms).min().into();
+    if let Some(group) = &queue.group {
+        status.json["held"] = super::applications::held_jobs(&user, group).await;
+    }
     status.json["problems"] = status.problems.into();
     Ok(Json(status.json))
 }

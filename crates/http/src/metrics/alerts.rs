@@ -28,6 +28,7 @@ const WITHOUT_KIND: &[(&[&str], &str)] = &[
         "they need a rate or a history",
     ),
     (&["RaftsmanTransactionHangs", "RaftsmanTransactionHoldsUpCopying"], "they watch one transaction over time"),
+    (&["RaftsmanGroupMembersTimeOut"], "it is about an application, and `health` about the cluster"),
     (
         &["RaftsmanConsumerBehind", "RaftsmanConsumerLagUnknown", "RaftsmanConsumerOutOfRange"],
         "how far a group may lag is the application's choice",

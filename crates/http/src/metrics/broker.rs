@@ -29,6 +29,11 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, groups: &GroupCounts)
     replicas(page, &broker.replicas, &logs);
     directories(page, &broker.replicas.directory_states());
     group_metrics(page, groups, broker.coordinator.metrics());
+    for (group, count) in broker.coordinator.member_timeouts() {
+        if broker.config.lag_groups.matches(&group) {
+            page.sample(&MEMBER_TIMEOUTS, [Label::Text(&group)], count);
+        }
+    }
     for (kind, count) in broker.share.acknowledged().by_kind() {
         page.sample(&SHARE_ACKNOWLEDGEMENTS, [Label::Text(kind)], count);
     }

@@ -367,6 +367,9 @@ metrics! {
             "Groups that this broker coordinates.";
         REBALANCES = Counter "kafka_server_group_coordinator_metrics_rebalance_total" []
             "Rebalances of groups that this broker coordinates.";
+        MEMBER_TIMEOUTS = Counter "raftsman_group_member_timeouts_total" ["group"]
+            "Members that missed their session timeout or a rebalance, or said that they exceeded `max.poll.interval.ms`. \
+             A group has no series before its first such event.";
         OFFSET_COMMITS = Counter "kafka_server_group_coordinator_metrics_offset_commit_total" []
             "Offsets that were committed for groups that this broker coordinates.";
         SHARE_ACKNOWLEDGEMENTS = Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total" ["ackType"]

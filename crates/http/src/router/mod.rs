@@ -23,8 +23,8 @@ use crate::console::login::{self, single_sign_on};
 use crate::console::query::Query;
 use crate::console::response::Failure;
 use crate::console::{
-    Shared, admin, brokers, cluster, dead_letters, findings, groups, history, integrity, links, page, produce, protect,
-    queues, records, schemas, topics, unknown_request,
+    Shared, admin, applications, brokers, cluster, dead_letters, findings, groups, history, integrity, links, page,
+    produce, protect, queues, records, schemas, topics, unknown_request,
 };
 use crate::health::{self, NodeHandles};
 use crate::in_sync::in_sync;
@@ -95,6 +95,7 @@ fn data_routes() -> Table {
         ("/schema-settings", post(admin::subjects::configure), Needs::User),
         ("/groups", get(groups::groups), Needs::User),
         ("/group", get(groups::group), Needs::Group(Describe, "name")),
+        ("/clients", get(applications::clients), Needs::Cluster(Describe)),
         ("/queues", get(queues::queues), Needs::User),
         ("/queue", get(queues::queue), Needs::Group(Describe, "name")),
         ("/failed-jobs", get(queues::failed_jobs), Needs::Group(Describe, "name")),

@@ -51,6 +51,7 @@ const WALK: &[(&str, &str, u16)] = &[
     // The list comes from brokers, and those of this test do not respond.
     ("/groups?topic=NAME", "", 502),
     ("/group?name=NAME", "", 403),
+    ("/clients?topic=NAME", "", 403),
     ("/queues?find=NAME", "", 502),
     ("/queue?name=NAME", "", 403),
     ("/failed-jobs?name=NAME", "", 403),

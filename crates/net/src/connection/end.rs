@@ -2,6 +2,7 @@ use std::io;
 use std::time::Duration;
 
 use raftsman_env::time::timeout;
+use raftsman_types::ErrorCode;
 use tokio::io::AsyncWriteExt;
 
 use super::LAST_REQUESTS_TIMEOUT;
@@ -42,6 +43,18 @@ pub(crate) enum End {
     CloseReason(#[from] CloseReason),
     #[error("{0}")]
     Io(#[from] io::Error),
+}
+
+impl End {
+    /// The nearest error code, if the client's input has ended the connection.
+    pub(super) fn rejection(&self, has_failed_authentication: bool) -> Option<ErrorCode> {
+        match self {
+            End::CloseReason(_) if has_failed_authentication => Some(ErrorCode::SaslAuthenticationFailed),
+            End::CloseReason(close) if !close.is_logged => Some(ErrorCode::InvalidRequest),
+            End::Frame(FrameError::TooLong { .. }) => Some(ErrorCode::MessageTooLarge),
+            _ => None,
+        }
+    }
 }
 
 /// Closes the sending side, and discards further requests until the client disconnects. Closing a socket that has

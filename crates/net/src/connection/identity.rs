@@ -27,7 +27,8 @@ pub(crate) struct Identity {
     /// The connection's slot among the listener's unauthenticated connections, held until the client has authenticated.
     pending: Option<PendingAuthentication>,
     previous: Option<OfPreviousProtocol>,
-    is_rejection_sent: bool,
+    /// Set when authentication has failed, to whether the client gets a response.
+    rejection_response: Option<bool>,
     /// Set if the peer connected during this controller's startup, when the controller could authenticate peers only
     /// against the possibly stale credentials on its disk.
     pub(crate) provisional: Option<ProvisionalAuth>,
@@ -52,7 +53,7 @@ impl Identity {
             auth: AuthState::None,
             pending: None,
             previous: None,
-            is_rejection_sent: false,
+            rejection_response: None,
             provisional: None,
         }
     }
@@ -105,10 +106,14 @@ impl Identity {
         }
     }
 
+    pub(super) fn has_failed(&self) -> bool {
+        self.rejection_response.is_some()
+    }
+
     /// After an authentication error was sent, delays the close until the client closes or sends more, for at most
     /// [`REJECTION_LINGER`]. kafka-python discards a response if it reads the response and the EOF together.
     pub(super) async fn linger_after_rejection(&mut self, stream: &mut Stream) {
-        if !self.is_rejection_sent {
+        if self.rejection_response != Some(true) {
             return;
         }
         if let Some(pending) = &self.pending {
@@ -160,7 +165,7 @@ impl Identity {
         }
         if let Step::Reject(response, _) = &step {
             failed.add(1);
-            self.is_rejection_sent = response.is_some();
+            self.rejection_response = Some(response.is_some());
         }
         if let Some(principal) = authenticator.principal().filter(|_| !was_known) {
             self.caller.principal = principal.clone();

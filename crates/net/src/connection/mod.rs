@@ -164,6 +164,9 @@ impl Connection {
     /// client's identity, so that the caller can switch the connection to HTTP/2.
     pub(crate) async fn serve(mut self) -> (End, Stream, Identity) {
         let end = std::future::poll_fn(|cx| self.poll(cx)).await;
+        if let Some(code) = end.rejection(self.identity.has_failed()) {
+            self.dispatcher.on_rejected(code, &end.to_string());
+        }
         self.shared.responses.stalled_connections.add(u64::from(matches!(end, End::Stalled(_))));
         // After an orderly close, the kernel would keep the unread responses for minutes, outside the budget.
         if self.output.holds_memory()

@@ -16,6 +16,8 @@ pub struct ApiVersionsRequest {
     pub cluster_id: Option<Str>,
     /// Version 5, default -1, dropped in others.
     pub node_id: i32,
+    /// Versions 3-5, tag 10000, dropped in others.
+    pub lists_extensions: bool,
 }
 
 impl Default for ApiVersionsRequest {
@@ -25,6 +27,7 @@ impl Default for ApiVersionsRequest {
             client_software_version: Str::default(),
             cluster_id: None,
             node_id: -1,
+            lists_extensions: false,
         }
     }
 }
@@ -36,14 +39,22 @@ impl Message for ApiVersionsRequest {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
         let flexible = version >= 3;
-        let value = Self {
+        let mut value = Self {
             client_software_name: if version >= 3 { r.string(true)? } else { Str::default() },
             client_software_version: if version >= 3 { r.string(true)? } else { Str::default() },
             cluster_id: if version >= 5 { r.nullable_string(true)? } else { None },
             node_id: if version >= 5 { r.i32()? } else { -1 },
+            lists_extensions: false,
         };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 => value.lists_extensions = r.bool()?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -64,7 +75,14 @@ impl Message for ApiVersionsRequest {
             w.i32(self.node_id);
         }
         if flexible {
-            w.uvarint(0);
+            let has_lists_extensions = self.lists_extensions;
+            w.uvarint(u32::from(has_lists_extensions));
+            if has_lists_extensions {
+                w.tagged_field(10000, |w| {
+                    w.bool(self.lists_extensions);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

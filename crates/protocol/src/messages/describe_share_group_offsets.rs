@@ -18,6 +18,8 @@ pub struct DescribeShareGroupOffsetsRequest {
     pub includes_finished: bool,
     /// Version 1, tag 10020, dropped in others.
     pub includes_jobs: bool,
+    /// Version 1, tag 10030, dropped in others.
+    pub includes_held: bool,
 }
 
 impl Message for DescribeShareGroupOffsetsRequest {
@@ -31,6 +33,7 @@ impl Message for DescribeShareGroupOffsetsRequest {
             only_waiting: false,
             includes_finished: false,
             includes_jobs: false,
+            includes_held: false,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
@@ -38,6 +41,7 @@ impl Message for DescribeShareGroupOffsetsRequest {
                 10000 if version >= 1 => value.only_waiting = r.bool()?,
                 10010 => value.includes_finished = r.bool()?,
                 10020 if version >= 1 => value.includes_jobs = r.bool()?,
+                10030 if version >= 1 => value.includes_held = r.bool()?,
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -57,7 +61,13 @@ impl Message for DescribeShareGroupOffsetsRequest {
         let has_only_waiting = version >= 1 && self.only_waiting;
         let has_includes_finished = self.includes_finished;
         let has_includes_jobs = version >= 1 && self.includes_jobs;
-        w.uvarint(u32::from(has_only_waiting) + u32::from(has_includes_finished) + u32::from(has_includes_jobs));
+        let has_includes_held = version >= 1 && self.includes_held;
+        w.uvarint(
+            u32::from(has_only_waiting)
+                + u32::from(has_includes_finished)
+                + u32::from(has_includes_jobs)
+                + u32::from(has_includes_held),
+        );
         if has_only_waiting {
             w.tagged_field(10000, |w| {
                 w.bool(self.only_waiting);
@@ -73,6 +83,12 @@ impl Message for DescribeShareGroupOffsetsRequest {
         if has_includes_jobs {
             w.tagged_field(10020, |w| {
                 w.bool(self.includes_jobs);
+                Ok(())
+            })?;
+        }
+        if has_includes_held {
+            w.tagged_field(10030, |w| {
+                w.bool(self.includes_held);
                 Ok(())
             })?;
         }
@@ -297,6 +313,8 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub log_epoch: i32,
     /// Version 1, tag 10020, dropped in others.
     pub jobs: DescribedJobs,
+    /// Version 1, tag 10030, nullable, default null, dropped in others.
+    pub held: Option<Vec<HeldRecords>>,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -313,6 +331,7 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             finished_bounds: None,
             log_epoch: -1,
             jobs: DescribedJobs::default(),
+            held: None,
         }
     }
 }
@@ -331,6 +350,7 @@ impl DescribeShareGroupOffsetsResponsePartition {
             finished_bounds: None,
             log_epoch: -1,
             jobs: DescribedJobs::default(),
+            held: None,
         };
         for _ in 0..r.tagged_field_count()? {
             let (tag, end) = r.tagged_field()?;
@@ -340,6 +360,9 @@ impl DescribeShareGroupOffsetsResponsePartition {
                 10010 => value.finished_bounds = r.nullable_array(true, 8, Reader::i64)?,
                 10011 => value.log_epoch = r.i32()?,
                 10020 if version >= 1 => value.jobs = DescribedJobs::decode(r, version)?,
+                10030 if version >= 1 => {
+                    value.held = r.nullable_array(true, 28, |r| HeldRecords::decode(r, version))?
+                }
                 _ => r.skip_tagged_field(end)?,
             }
             r.end_tagged_field(tag, end)?;
@@ -361,12 +384,14 @@ impl DescribeShareGroupOffsetsResponsePartition {
         let has_finished_bounds = self.finished_bounds.is_some();
         let has_log_epoch = self.log_epoch != -1;
         let has_jobs = version >= 1 && self.jobs != DescribedJobs::default();
+        let has_held = version >= 1 && self.held.is_some();
         w.uvarint(
             u32::from(has_may_wait)
                 + u32::from(has_waiting)
                 + u32::from(has_finished_bounds)
                 + u32::from(has_log_epoch)
-                + u32::from(has_jobs),
+                + u32::from(has_jobs)
+                + u32::from(has_held),
         );
         if has_may_wait {
             w.tagged_field(10000, |w| {
@@ -394,6 +419,11 @@ impl DescribeShareGroupOffsetsResponsePartition {
         }
         if has_jobs {
             w.tagged_field(10020, |w| self.jobs.encode(w, version))?;
+        }
+        if has_held {
+            w.tagged_field(10030, |w| {
+                w.nullable_array(self.held.as_deref(), true, |w, value| value.encode(w, version))
+            })?;
         }
         Ok(())
     }
@@ -523,6 +553,45 @@ impl DescribedJobs {
         w.i64(self.oldest_due_ms);
         w.i64(self.log_start_offset);
         w.i64(self.removed);
+        w.uvarint(0);
+        Ok(())
+    }
+}
+
+/// Part of `DescribeShareGroupOffsetsResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct HeldRecords {
+    /// Version 1.
+    pub first_offset: i64,
+    /// Version 1.
+    pub last_offset: i64,
+    /// Version 1, nullable, default null.
+    pub member_id: Option<Str>,
+    /// Version 1.
+    pub deliveries: i16,
+    /// Version 1.
+    pub remaining_ms: i64,
+}
+
+impl HeldRecords {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            first_offset: r.i64()?,
+            last_offset: r.i64()?,
+            member_id: r.nullable_string(true)?,
+            deliveries: r.i16()?,
+            remaining_ms: r.i64()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.i64(self.first_offset);
+        w.i64(self.last_offset);
+        w.nullable_string(self.member_id.as_ref(), true)?;
+        w.i16(self.deliveries);
+        w.i64(self.remaining_ms);
         w.uvarint(0);
         Ok(())
     }

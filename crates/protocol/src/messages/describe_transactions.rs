@@ -10,6 +10,8 @@ use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Wri
 pub struct DescribeTransactionsRequest {
     /// Version 0.
     pub transactional_ids: Vec<Str>,
+    /// Version 0, tag 10000.
+    pub includes_clients: bool,
 }
 
 impl Message for DescribeTransactionsRequest {
@@ -18,15 +20,29 @@ impl Message for DescribeTransactionsRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self { transactional_ids: r.array(true, 1, |r| r.string(true))? };
-        r.skip_tagged_fields()?;
+        let mut value = Self { transactional_ids: r.array(true, 1, |r| r.string(true))?, includes_clients: false };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.includes_clients = r.bool()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         check_encode_version::<Self>(version)?;
         w.array(&self.transactional_ids, true, |w, value| w.string(value, true))?;
-        w.uvarint(0);
+        let has_includes_clients = self.includes_clients;
+        w.uvarint(u32::from(has_includes_clients));
+        if has_includes_clients {
+            w.tagged_field(10000, |w| {
+                w.bool(self.includes_clients);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -103,11 +119,15 @@ pub struct TransactionState {
     pub producer_epoch: i16,
     /// Version 0.
     pub topics: Vec<TopicData>,
+    /// Version 0, tag 10000.
+    pub client_id: Str,
+    /// Version 0, tag 10001.
+    pub client_host: Str,
 }
 
 impl TransactionState {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
-        let value = Self {
+        let mut value = Self {
             error_code: r.i16()?,
             transactional_id: r.string(true)?,
             transaction_state: r.string(true)?,
@@ -116,8 +136,18 @@ impl TransactionState {
             producer_id: r.i64()?,
             producer_epoch: r.i16()?,
             topics: r.array(true, 3, |r| TopicData::decode(r, version))?,
+            client_id: Str::default(),
+            client_host: Str::default(),
         };
-        r.skip_tagged_fields()?;
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                10000 => value.client_id = r.string(true)?,
+                10001 => value.client_host = r.string(true)?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -130,7 +160,15 @@ impl TransactionState {
         w.i64(self.producer_id);
         w.i16(self.producer_epoch);
         w.array(&self.topics, true, |w, value| value.encode(w, version))?;
-        w.uvarint(0);
+        let has_client_id = !self.client_id.is_empty();
+        let has_client_host = !self.client_host.is_empty();
+        w.uvarint(u32::from(has_client_id) + u32::from(has_client_host));
+        if has_client_id {
+            w.tagged_field(10000, |w| w.string(&self.client_id, true))?;
+        }
+        if has_client_host {
+            w.tagged_field(10001, |w| w.string(&self.client_host, true))?;
+        }
         Ok(())
     }
 

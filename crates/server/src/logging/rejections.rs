@@ -4,16 +4,18 @@ use std::hash::{BuildHasher, RandomState};
 use std::mem::discriminant;
 use std::time::Duration;
 
+use raftsman_broker::peers::without_incarnation;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
 use raftsman_metadata::{Authorizer, AuthorizerSettings, Denial};
-use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
+use raftsman_types::{LogKey, LogLimiter, MonotonicTime, truncated};
 
 /// A repeated denial is logged once per period.
 const PERIOD: Duration = Duration::from_secs(60);
 const LINES_PER_PERIOD: u32 = 1000;
 /// Keeps one principal from hiding the denials of the others.
 const LINES_PER_PRINCIPAL: u32 = 100;
+const MAX_CLIENT_ID_BYTES: usize = 255;
 
 /// Creates an authorizer that logs its denials.
 pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
@@ -32,6 +34,7 @@ pub(crate) fn authorizer(settings: Option<AuthorizerSettings>) -> Authorizer {
             target: "raftsman_audit::refusal",
             principal = caller.principal.to_string().as_str(),
             address = caller.host().as_str(),
+            client_id = &*truncated(without_incarnation(caller.client_id.as_deref().unwrap_or_default()), MAX_CLIENT_ID_BYTES),
             listener = caller.listener.as_deref().unwrap_or_default(),
             groups = caller.groups.summary(),
             left_out,

@@ -15,6 +15,7 @@ use raftsman_types::{ErrorCode, TopicPartition, WallTime, listed, span};
 use serde_json::{Value, json};
 
 use super::LogRanges;
+use super::group_history::Causes;
 use crate::dialog::{Format, printable};
 use crate::failure::Failure;
 use crate::output::complain;
@@ -196,7 +197,7 @@ fn describe_stall(stall: &Stall) -> String {
         StallCause::NoMembers => "records are waiting, and the group has no members".to_owned(),
         StallCause::OpenTransaction(offset) => format!(
             "an open transaction at offset {offset} has blocked read_committed consumers for {waited}; \
-             `kafka-transactions describe-producers` names its producer"
+             `raftsman groups describe` names its producer"
         ),
     }
 }
@@ -275,8 +276,11 @@ pub(super) async fn describe(client: &Client, group: Group, check: StallCheck, f
         ("members", &["MEMBER-ID", "CLIENT-ID", "HOST", "PARTITION-COUNT"]),
     ];
     for group in &survey.groups {
-        let described = survey.with_problems(group, description(group, &survey.lags));
+        let mut described = survey.with_problems(group, description(group, &survey.lags));
+        let causes = Causes::find(client, group, &survey.lags).await;
+        causes.add_to(&mut described);
         format.sections(&described, &["GROUP", "TYPE", "STATE", "COORDINATOR", "LAG"], &sections);
+        causes.warn(&group.described.group_id);
         if !check.check_stalls && !format.json {
             point_out_old_records(group, &survey.lags);
         }

@@ -7,6 +7,7 @@ use raftsman_client::Client;
 use raftsman_client::any_group::Group;
 use raftsman_settings::syntax::similar;
 
+use super::group_history::history;
 use super::group_lookup::{check_inactive, find};
 use super::group_report::{StallCheck, describe, list};
 use super::reset::{Reset, reset};
@@ -20,6 +21,7 @@ use crate::output::complain;
 #[command(after_help = "Examples:
   raftsman groups list
   raftsman groups describe billing --check-stalls
+  raftsman groups history billing
   raftsman groups reset billing --to start
   raftsman groups reset billing --to -2h --topic orders --dry-run")]
 pub struct Arguments {
@@ -42,6 +44,8 @@ enum Action {
         #[command(flatten)]
         check: StallCheck,
     },
+    /// Show who has joined, left or timed out, and why the group rebalances.
+    History { group: String },
     /// Move the offsets of a group that has no active members.
     #[command(alias = "seek")]
     Reset(Reset),
@@ -65,6 +69,7 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
             Action::Describe { group, check } => {
                 describe(client, existing(client, group).await?, *check, *format).await?
             }
+            Action::History { group } => history(client, group, *format).await?,
             Action::Reset(arguments) => reset(client, arguments, servers, *format).await?,
             Action::Delete { groups, yes } => {
                 for name in groups {
@@ -85,7 +90,7 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
     })
 }
 
-async fn existing(client: &Client, name: &str) -> Result<Group, Failure> {
+pub(super) async fn existing(client: &Client, name: &str) -> Result<Group, Failure> {
     if let Some(group) = find(client, name).await? {
         return Ok(group);
     }

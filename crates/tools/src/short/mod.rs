@@ -1,6 +1,8 @@
 //! Short commands for everyday work. They share their logic with Kafka's tools and with the console.
 
+pub mod clients;
 pub mod consume;
+mod group_history;
 mod group_lookup;
 mod group_report;
 pub mod groups;

@@ -28,9 +28,8 @@ pub async fn handle(
     }
     if version >= 3 {
         // Only the first ApiVersions request of a connection names the software.
-        ctx.connection
-            .software
-            .get_or_init(|| Software::new(&request.client_software_name, &request.client_software_version));
+        let name = || Software::new(&request.client_software_name, &request.client_software_version);
+        ctx.connection.activity.0.lock().software = Some(ctx.connection.software.get_or_init(name).clone());
     }
     let cluster_id = ctx.state.cluster_id();
     let other_cluster =
@@ -40,7 +39,7 @@ pub async fn handle(
     if other_cluster || other_node {
         return Ok(rejection(ErrorCode::RebootstrapRequired));
     }
-    Ok(table(&*ctx.state, version))
+    Ok(table(&*ctx.state, version, request.lists_extensions))
 }
 
 /// Builds the response to an ApiVersions request whose version is unsupported. The response is sent in version 0 and
@@ -54,10 +53,10 @@ fn rejection(code: ErrorCode) -> ApiVersionsResponse {
     ApiVersionsResponse { error_code: code.code(), ..Default::default() }
 }
 
-fn table(node: &impl Node, version: i16) -> ApiVersionsResponse {
+fn table(node: &impl Node, version: i16, lists_extensions: bool) -> ApiVersionsResponse {
     let image = node.metadata().load();
     let mut api_keys: Vec<ApiVersion> =
-        node.apis().into_iter().map(|(key, min, max)| api_version(key, min, max)).collect();
+        node.apis(lists_extensions).into_iter().map(|(key, min, max)| api_version(key, min, max)).collect();
     api_keys.sort_by_key(|api| api.api_key);
     let supported = features::SUPPORTED.iter().filter(|(_, min, _)| *min > 0 || version >= FEATURE_LEVEL_ZERO_FROM);
     ApiVersionsResponse {

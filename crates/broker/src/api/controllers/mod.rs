@@ -83,6 +83,8 @@ impl ConnectionDispatcher for ClientConnection {
             ));
         }
         let context = Arc::new(Context {
+            api: api.key,
+            has_failed: Default::default(),
             caller: caller.with_client_id(header.client_id.as_deref()),
             permissions: api.permissions,
             peer: self.peer.clone(),

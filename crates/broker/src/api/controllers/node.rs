@@ -69,7 +69,7 @@ impl Node for ControllerNode {
         self.metadata.load().cluster_id.clone()
     }
 
-    fn apis(&self) -> Vec<(ApiKey, i16, i16)> {
+    fn apis(&self, _lists_extensions: bool) -> Vec<(ApiKey, i16, i16)> {
         APIS.iter().map(|api| (api.key, api.min_version, api.max_version)).collect()
     }
 

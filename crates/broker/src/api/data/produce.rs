@@ -17,6 +17,7 @@ use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, Uuid};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context, HandlerResponse};
+use crate::clients::Direction;
 use raftsman_replica::{
     Acks, AppendError, AppendOrigin, Appended, Appender, HeldWakes, TransactionalBatch, ValidBatch,
 };
@@ -69,6 +70,7 @@ struct Append {
     at: TopicIdPartition,
     /// The batch header as the client sent it, or `None` for the message formats v0 and v1.
     batch: Option<BatchHeader>,
+    bytes: usize,
     outcome: Result<Appended, AppendRejection>,
 }
 
@@ -97,6 +99,7 @@ pub async fn handle(
     };
     let params = ProduceParameters { acks, version, arrived: Instant::now() };
     let deadline = params.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
+    let acks_code = request.acks;
     let transactions = Transactions::of(ctx, &request, version);
     let mut topics = match ctx.connection.produced.queue.is_empty() && !transactions.need_coordinator() {
         true => append_all(ctx, request.topic_data, params, &transactions, None).await,
@@ -115,6 +118,7 @@ pub async fn handle(
             await_storage(ctx, topic, acks, is_leader_stopping, deadline).await;
         }
     }
+    note_activity(ctx, &topics, acks_code, params.arrived);
     if acks == Some(Acks::None) {
         let failed = topics.iter().flat_map(|topic| &topic.appends).find_map(|a| a.outcome.as_ref().err());
         return match failed {
@@ -143,6 +147,27 @@ pub async fn handle(
         .collect();
     let response = ProduceResponse { responses, node_endpoints: node_endpoints(&hints), ..Default::default() };
     Ok(response.into())
+}
+
+/// Counts the accepted bytes, and notes the first rejection in each topic.
+fn note_activity(ctx: &Context, topics: &[Topic], acks: i16, arrived: Instant) {
+    let now = ctx.state.clients.time_of(arrived);
+    let mut activity = ctx.connection.activity.0.lock();
+    activity.on_acks(acks);
+    for topic in topics {
+        let accepted = topic.appends.iter().filter(|append| append.outcome.is_ok()).map(|append| append.bytes);
+        if let Ok(id) = topic.target {
+            activity.on_records(id, Direction::Write, accepted.sum(), now);
+        }
+    }
+    drop(activity);
+    for topic in topics {
+        if let Some(rejection) = topic.appends.iter().find_map(|append| append.outcome.as_ref().err()) {
+            let image = ctx.state.metadata.load();
+            let name = image.topic(TopicId(topic.topic_id)).map_or(&*topic.name, |found| &found.name);
+            ctx.note_rejected_write(name, rejection.code, rejection.summary());
+        }
+    }
 }
 
 /// Attributes the producer state that a request has added to its sender.
@@ -201,7 +226,7 @@ async fn append_all<'a>(
             let at =
                 TopicIdPartition { topic_id: target.unwrap_or(TopicId(topic.topic_id)), partition: partition.index };
             let records = partition.records.map(|records| records.into_contiguous()).unwrap_or_default();
-            let batch = BatchHeader::parse(&records).ok();
+            let (batch, bytes) = (BatchHeader::parse(&records).ok(), records.len());
             let ready = match admit(ctx, &topic, at, batch.as_ref(), params, transactions) {
                 Ok(admitted) => {
                     let appender = &admitted.appender;
@@ -222,7 +247,7 @@ async fn append_all<'a>(
                 Err(rejection) => Err(rejection),
             };
             let outcome = append_in_order(ctx, &topic.partition(at.partition), batch.as_ref(), ready);
-            topic.appends.push(Append { at, batch, outcome });
+            topic.appends.push(Append { at, batch, bytes, outcome });
         }
         appended.push(topic);
     }

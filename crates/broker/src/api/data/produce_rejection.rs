@@ -19,6 +19,8 @@ pub(super) struct AppendRejection {
     pub message: Option<String>,
     /// The index and error message of each invalid record in the batch.
     pub records: Vec<(i32, String)>,
+    /// Replaces `message` for others than the producer, if that may quote a record.
+    pub public_message: Option<String>,
 }
 
 impl From<AppendError> for AppendRejection {
@@ -27,17 +29,23 @@ impl From<AppendError> for AppendRejection {
         let message = Some(error.to_string());
         let records = if let AppendError::Invalid { records, .. } = error { records } else { Vec::new() };
         let records = records.into_iter().map(|record| (record.index, record.fault.to_string())).collect();
-        AppendRejection { code, message, records }
+        AppendRejection { code, message, records, public_message: None }
     }
 }
 
 impl From<ErrorCode> for AppendRejection {
     fn from(code: ErrorCode) -> AppendRejection {
-        AppendRejection { code, message: None, records: Vec::new() }
+        AppendRejection { code, message: None, records: Vec::new(), public_message: None }
     }
 }
 
 impl AppendRejection {
+    /// The reason for the log and for `raftsman clients`.
+    pub fn summary(&self) -> &str {
+        let of_record = self.records.first().map(|(_, message)| message);
+        self.public_message.as_ref().or(of_record).or(self.message.as_ref()).map_or("", String::as_str)
+    }
+
     pub fn because(code: ErrorCode, message: &str) -> AppendRejection {
         AppendRejection { message: Some(message.to_owned()), ..code.into() }
     }

@@ -140,7 +140,11 @@ impl From<Violation> for AppendRejection {
             // Validation timed out, perhaps only because this process was paused, so the records may be valid. Return
             // NOT_ENOUGH_REPLICAS, which makes the client retry.
             Fault::TooSlow => AppendRejection::because(ErrorCode::NotEnoughReplicas, &message),
-            _ => AppendRejection {
+            fault => AppendRejection {
+                public_message: match fault {
+                    Fault::Payload(id, _) => Some(format!("a record does not match its schema {id}")),
+                    _ => None,
+                },
                 code: ErrorCode::InvalidRecord,
                 records: vec![(violation.index, message.clone())],
                 message: Some(message),

@@ -8,6 +8,7 @@ use super::{BrokerState, Context};
 pub(super) mod consumer_group_describe;
 pub(super) mod consumer_group_heartbeat;
 pub(super) mod delete_groups;
+pub(super) mod describe_group_history;
 pub(super) mod describe_groups;
 pub(super) mod find_coordinator;
 pub(super) mod heartbeat;

@@ -65,6 +65,8 @@ pub async fn handle(
         return Ok(CommitLinkOffsetsResponse { error_code: ErrorCode::NotCoordinator.code(), ..Default::default() });
     }
     let node = Context {
+        api: ctx.api,
+        has_failed: Default::default(),
         caller: Caller::NODE,
         permissions: &[
             (Operation::Read, ResourceType::Topic),

@@ -44,6 +44,9 @@ pub async fn handle(
     if request.includes_jobs {
         jobs::add(ctx, &mut groups).await;
     }
+    if request.includes_held && request.only_waiting {
+        waiting::add_held(ctx, &mut groups);
+    }
     if request.includes_finished {
         finished::add(ctx, &mut groups).await;
     }

@@ -2,15 +2,17 @@
 //! order. Only the partition leader tracks them, so the group coordinator sends the leader a DescribeShareGroupOffsets
 //! request with `only_waiting` set.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use raftsman_coordinator::share_state::NOT_BEGUN;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
-    DescribeShareGroupOffsetsResponsePartition, DescribedJobs, DescribedWaiting,
+    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition, DescribedJobs,
+    DescribedWaiting,
 };
-use raftsman_types::TopicIdPartition;
+use raftsman_types::{TopicId, TopicIdPartition};
 
 use crate::api::Context;
 
@@ -47,6 +49,21 @@ pub(super) fn describe_local(
         waiting: local_waiting(ctx, group_id, at).unwrap_or_default(),
         jobs: jobs.unwrap_or_default(),
         ..Default::default()
+    }
+}
+
+/// Adds the running and retrying records. A repeated partition is left as it is, to bound the response.
+pub(super) fn add_held(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsResponseGroup]) {
+    let mut seen = HashSet::new();
+    for group in groups {
+        for topic in &mut group.topics {
+            for partition in topic.partitions.iter_mut().filter(|it| it.error_code == 0) {
+                let at = TopicIdPartition { topic_id: TopicId(topic.topic_id), partition: partition.partition_index };
+                if seen.insert((group.group_id.clone(), at)) {
+                    partition.held = ctx.state.share.held(&group.group_id, at);
+                }
+            }
+        }
     }
 }
 

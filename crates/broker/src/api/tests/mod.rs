@@ -160,6 +160,7 @@ impl TestBroker {
             markers: transactions.markers().clone(),
             transactions,
             requests: RequestMetrics::default(),
+            clients: Arc::default(),
         });
         TestBroker { client: Mutex::new(client(&state, Instant::now())), state, directory: temporary }
     }

@@ -105,7 +105,7 @@ async fn requests_about_an_unknown_producer_are_rejected_in_every_form() {
     assert_eq!(ids, ["a", "b"]);
     let codes = results.iter().map(|result| result.topic_results[0].results_by_partition[0].partition_error_code);
     assert_eq!(codes.collect::<Vec<_>>(), [unknown; 2]);
-    let describe = DescribeTransactionsRequest { transactional_ids: vec![ID.into(); 2] };
+    let describe = DescribeTransactionsRequest { transactional_ids: vec![ID.into(); 2], includes_clients: false };
     let described = sole.broker.ask(&describe, 0).await.unwrap().transaction_states;
     let [described] = &described[..] else { panic!("a duplicate id is described once: {described:?}") };
     assert_eq!(described.error_code, ErrorCode::TransactionalIdNotFound.code());

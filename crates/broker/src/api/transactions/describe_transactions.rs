@@ -23,7 +23,10 @@ pub async fn handle(
     let mut seen = HashSet::new();
     let once = request.transactional_ids.into_iter().filter(|id| seen.insert(id.clone()));
     let described = once.map(|id| describe(ctx, id, version));
-    let transaction_states = join_all(described).await.into_iter().collect::<Result<_, CloseReason>>()?;
+    let mut transaction_states = join_all(described).await.into_iter().collect::<Result<Vec<_>, CloseReason>>()?;
+    for state in transaction_states.iter_mut().filter(|_| !request.includes_clients) {
+        (state.client_id, state.client_host) = Default::default();
+    }
     Ok(DescribeTransactionsResponse { transaction_states, ..Default::default() })
 }
 

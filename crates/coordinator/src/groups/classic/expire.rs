@@ -3,7 +3,7 @@ use raftsman_protocol::Str;
 use super::{Group, MIN_WAIT};
 use crate::groups::{EventContext, Timer};
 use crate::runtime::Deadlines;
-use crate::{Client, Incident, Missed};
+use crate::{GroupEvent, Incident, Missed};
 
 impl Group {
     /// Handles a member's session timer. Removes the member, unless its session was renewed or it is waiting for a
@@ -28,9 +28,7 @@ impl Group {
     pub(super) fn expel(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, missed: Missed) {
         let Some(member) = self.members.get(member_id) else { return };
         let timeout = if missed == Missed::Heartbeat { member.session_timeout } else { member.rebalance_timeout };
-        let client =
-            Client { member: member_id.clone(), client_id: member.client_id.clone(), host: member.client_host.clone() };
-        ctx.report(Incident::Expelled { group: self.id.clone(), client, missed, timeout });
+        ctx.report(Incident::group(&self.id, GroupEvent::Expelled { client: member.client(), missed, timeout }));
         self.remove_member(ctx, member_id);
     }
 

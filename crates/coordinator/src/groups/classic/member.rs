@@ -5,6 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use raftsman_types::MonotonicTime;
 
+use crate::Client;
 use crate::runtime::{Origin, RequestId};
 
 #[derive(Debug)]
@@ -39,6 +40,10 @@ pub(super) struct AwaitingJoin {
 }
 
 impl Member {
+    pub fn client(&self) -> Client {
+        Client::new(&self.id, &self.client_id, &self.client_host, self.instance_id.as_ref())
+    }
+
     pub fn joining(id: Str, origin: &Origin, request: &JoinGroupRequest, now: MonotonicTime) -> Member {
         let mut member = Member {
             id,

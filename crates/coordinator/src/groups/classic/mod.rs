@@ -32,6 +32,7 @@ pub(crate) use store::as_millis;
 pub(crate) use sync::rejected_sync;
 
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
+use crate::groups::roster::KnownMember;
 use crate::runtime::RequestId;
 
 /// The minimum delay of a rescheduled timer. It prevents a busy loop if a client has a timeout of zero.
@@ -119,8 +120,23 @@ impl Group {
         self.generation
     }
 
-    pub(crate) fn has_member(&self, member_id: &str) -> bool {
-        self.members.contains_key(member_id)
+    pub(in crate::groups) fn known_member(&self, member_id: &str) -> Option<KnownMember> {
+        let member = self.members.get(member_id)?;
+        let is_awaited = match self.state {
+            GroupState::PreparingRebalance => member.awaiting_join.is_none(),
+            GroupState::CompletingRebalance => self.is_leader(member_id),
+            GroupState::Empty | GroupState::Stable => false,
+        };
+        let rebalance_timeout = Some(member.rebalance_timeout);
+        Some(KnownMember { client: member.client(), rebalance_timeout, is_away: false, is_awaited })
+    }
+
+    pub(crate) fn member_ids(&self) -> impl Iterator<Item = &Str> {
+        self.members.keys()
+    }
+
+    pub(crate) fn static_member(&self, instance_id: &str) -> Option<&Str> {
+        self.static_members.get(instance_id)
     }
 
     pub(crate) fn protocol_type(&self) -> Option<&Str> {

@@ -22,7 +22,7 @@ use crate::groups::classic::Group;
 use crate::groups::state::consumer::{Change, ConsumerGroup, JOIN_GROUP_MEMBER_EPOCH, Member};
 use crate::groups::{EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
-use crate::{Client, Incident};
+use crate::{Client, GroupEvent, Incident};
 
 /// The delay before retrying the removal of a timed-out member, in case the log rejected the removal's records. Without
 /// the retry, the member would keep its partitions forever.
@@ -213,9 +213,8 @@ impl Groups {
             Wait::Session => member.classic_session_timeout().unwrap_or(session),
             Wait::Revocation | Wait::Join | Wait::Sync => member.rebalance_timeout(),
         };
-        let client =
-            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
-        ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
+        let client = Client::new(member_id, &known.client_id, &known.client_host, known.instance_id.as_ref());
+        ctx.report(Incident::group(group_id, GroupEvent::Expelled { client, missed: wait.into(), timeout }));
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(std::slice::from_ref(member_id));
         self.settle(ctx, draft);

@@ -15,7 +15,7 @@ use crate::groups::pace::{calming_interval, settling_interval};
 use crate::groups::state::share::ShareGroup;
 use crate::groups::{EventContext, Groups, Reply, ShareTopicsChange, State};
 use crate::runtime::Origin;
-use crate::{Client, Incident, Missed};
+use crate::{Client, GroupEvent, Incident, Missed};
 
 /// Looks up a share group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn share_group<'a>(state: &'a State, group_id: &str) -> Option<&'a ShareGroup> {
@@ -140,8 +140,7 @@ impl Groups {
     ) {
         let Some(group) = share_group(ctx.state, group_id) else { return };
         let Some(known) = group.member(member_id).and_then(|member| member.subscription.as_ref()) else { return };
-        let client =
-            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
+        let client = Client::new(member_id, &known.client_id, &known.client_host, None);
         let image = Arc::clone(&self.image);
         let group = Cow::Borrowed(group);
         let now = ctx.now.wall;
@@ -149,7 +148,7 @@ impl Groups {
         self.share_topics_differ(&mut draft);
         if draft.remove(member_id, ctx.config.share.assignment_interval(&image, group_id)).is_ok() {
             let timeout = ctx.config.share.session_timeout(&image, group_id);
-            ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: Missed::Heartbeat, timeout });
+            ctx.report(Incident::group(group_id, GroupEvent::Expelled { client, missed: Missed::Heartbeat, timeout }));
             ctx.write(draft.records);
             self.check_again(ctx, MemberOf(group_id, member_id), Wait::Session);
         }

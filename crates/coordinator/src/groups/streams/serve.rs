@@ -17,7 +17,7 @@ use crate::groups::state::consumer::JOIN_GROUP_MEMBER_EPOCH;
 use crate::groups::state::streams::{Member, StreamsGroup};
 use crate::groups::{Call, EventContext, Groups, Record, Reply, State, Subscriber};
 use crate::runtime::Origin;
-use crate::{Client, Incident};
+use crate::{Client, GroupEvent, Incident};
 
 /// Looks up a streams group. `None` if the group is missing or of another type.
 pub(in crate::groups) fn streams_group<'a>(state: &'a State, group_id: &str) -> Option<&'a StreamsGroup> {
@@ -231,9 +231,8 @@ impl Groups {
         let Some(known) = &member.metadata else { return };
         let session = ctx.config.streams.session_timeout(&self.image, group_id);
         let timeout = if wait == Wait::Session { session } else { member.rebalance_timeout() };
-        let client =
-            Client { member: member_id.clone(), client_id: known.client_id.clone(), host: known.client_host.clone() };
-        ctx.report(Incident::Expelled { group: group_id.clone(), client, missed: wait.into(), timeout });
+        let client = Client::new(member_id, &known.client_id, &known.client_host, known.instance_id.as_ref());
+        ctx.report(Incident::group(group_id, GroupEvent::Expelled { client, missed: wait.into(), timeout }));
         let mut draft = Draft::of(group_id, Some(group));
         draft.remove(member_id);
         self.forget_streams_member(&draft, member_id);

@@ -69,8 +69,9 @@ fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Ve
             }
             Vec::new()
         }
-        "log" => {
-            out.extend(bench.incidents.drain(..).map(|incident| format!("> {incident}\n")));
+        "log" | "events" => {
+            let shown = bench.incidents.drain(..).filter(|incident| line.verb == "events" || incident.is_logged());
+            out.extend(shown.map(|incident| format!("> {incident}\n")));
             Vec::new()
         }
         "hold" => {

@@ -1,6 +1,7 @@
 // The frame of the page: which view is shown, the bar above it, and the keyboard.
 
 import { acls } from './acls.js';
+import { clients } from './clients.js';
 import { cluster, broker } from './cluster.js';
 import { h, showDialog, update } from './dom.js';
 import { duration, times } from './format.js';
@@ -28,6 +29,7 @@ const ROUTES = [
   [/^\/topics\/([^/]+)(?:\/([a-z]+))?$/, topic, '#/topics'],
   [/^\/groups$/, groups, '#/groups'],
   [/^\/groups\/([^/]+)$/, group, '#/groups'],
+  [/^\/clients$/, clients, '#/clients'],
   [/^\/queues$/, queues, '#/queues'],
   [/^\/queues\/([^/]+)$/, queue, '#/queues'],
   [/^\/schemas$/, schemas, '#/schemas'],
@@ -197,7 +199,7 @@ function theme(next) {
 const KEYS = [
   ['/', 'Search or filter what is shown'],
   ['Ctrl K', 'Go to a topic or group'],
-  ['C   T   G   Q   S   L   A', 'Cluster, topics, groups, queues, schemas, links, access'],
+  ['C   T   G   I   Q   S   L   A', 'Cluster, topics, groups, clients, queues, schemas, links, access'],
   ['↑  ↓', 'Move through a list'],
   ['Enter', 'Open'],
   ['Esc', 'Close'],
@@ -245,6 +247,7 @@ function onKey(event) {
     c: () => { location.hash = '#/'; },
     t: () => { location.hash = '#/topics'; },
     g: () => { location.hash = '#/groups'; },
+    i: () => { location.hash = '#/clients'; },
     q: () => { location.hash = '#/queues'; },
     s: () => { location.hash = '#/schemas'; },
     l: () => { location.hash = '#/links'; },

@@ -3,6 +3,7 @@
 import { h } from './dom.js';
 import { action } from './form.js';
 import { number, plural } from './format.js';
+import { causes, eventSection } from './group-events.js';
 import { deleteGroup, resetOffsets } from './group-forms.js';
 import { followHistory } from './history.js';
 import { ageText, lagCaveats, lagSentence, lagText, partitionTags, trendSentence, trendState, waitingSection } from './lag.js';
@@ -77,10 +78,12 @@ export function group(page, name) {
         h('div.actions', {}, action('Delete the group', () => deleteGroup(page, state), 'danger'),
           action('Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),
+      causes(state),
       lagCaveats(state),
       history(),
       waitingSection(state),
       h('section', {}, h('h2', {}, 'Partitions'), state.partitions.length ? partitionTable(page, state) : h('p.soft', {}, 'The group has no assignments or committed offsets.')),
+      eventSection(page, state),
       h('section', {}, h('h2', {}, 'Members'), state.members.length ? memberTable(state) : h('p.soft', {}, 'The group has no active members. The offsets stay until they expire.'),
         h('p.soft', {}, `Broker ${state.coordinator} coordinates this group${state.assignor ? `, which shares its partitions by “${state.assignor}”` : ''}.`)),
     ];

@@ -13,7 +13,8 @@ import { ask } from './server.js';
  * @typedef {import('./loading.js').Page} Page
  * @typedef {'ready' | 'running' | 'scheduled' | 'retrying' | 'behind_key' | 'dead_letters' | 'unfinished' | 'removed' | 'oldest_due_ms'} Count
  * @typedef {Record<Count, number | null> & { queue: string, topics: string[], worker_count: number, dead_letter_topic: string | null }} Queue
- * @typedef {Queue & { workers: Record<string, string>[], settings: Record<string, string>[], problems: string[], stalled_since: number | null }} Details
+ * @typedef {{ topic: string, partition: number, first_offset: number, last_offset: number, member_id: string | null, attempts: number, remaining_ms: number }} Held
+ * @typedef {Queue & { held?: { running: Held[], retrying: Held[], unknown_partitions: number }, workers: Record<string, string>[], settings: Record<string, string>[], problems: string[], stalled_since: number | null }} Details
  */
 
 const WORDS = { unit: 'jobs', produced: 'Added', consumed: 'Finished or failed', lag: 'Unfinished', title: 'Backlog' };
@@ -78,7 +79,7 @@ export function queue(page, name) {
       headline(page, state), stale(page), caveats(state.problems),
       isStalled && h('p.stale', {}, `Stalled: jobs are due, but none has run for ${duration(now() - Number(state.stalled_since))}. Check the workers.`),
       Boolean(state.removed) && h('p.stale', {}, `Retention or DeleteRecords removed up to ${plural(state.removed, 'unfinished job')}. Raise the topic’s retention, and submit them again.`),
-      history(), failedJobs(state.dead_letter_topic), workers(state), settings(state),
+      history(), heldJobs(state), failedJobs(state.dead_letter_topic), workers(state), settings(state),
     ];
   };
 }
@@ -92,6 +93,30 @@ const headline = (page, state) => h('header.headline.topic', {},
     '. The ', h('a', { href: link('groups', state.queue) }, 'share group'), ' has the details of each partition.'),
   h('div.actions', {}, Boolean(state.dead_letters) && action('Redrive all', () => redrive(page, state.queue), 'primary')),
   h('dl.facts', {}, COLUMNS.map(([title, text]) => fact(title, text(state))), Boolean(state.behind_key) && fact('Behind their key', number(state.behind_key))));
+
+/** @param {Details} state */
+function heldJobs({ held, workers, running, retrying }) {
+  if (!held) return null;
+  const worker = (/** @type {Held} */ { member_id: id }) => {
+    const found = workers.find(it => it.member_id === id);
+    return found ? `${found.client_id} at ${found.host.replace(/^\//, '')}` : `member ${id}, which has left`;
+  };
+  const row = (/** @type {Held} */ it) => h('tr', {},
+    h('th', { scope: 'row' }, h('a.mono', { href: `${link('topics', it.topic)}?partition=${it.partition}&start=offset&offset=${it.first_offset}` },
+      `${it.topic}-${it.partition} at ${it.first_offset}${it.last_offset > it.first_offset ? ` to ${it.last_offset}` : ''}`)),
+    it.member_id !== null && h('td.lines.name', {}, worker(it)), h('td.num', { 'data-label': 'attempts' }, number(it.attempts)), h('td.num', {}, duration(it.remaining_ms)));
+  /** @type {(title: string, jobs: Held[], total: number | null, heads: string[][]) => unknown} */
+  const section = (title, jobs, total, heads) => {
+    const shown = jobs.reduce((sum, it) => sum + it.last_offset - it.first_offset + 1, 0);
+    return jobs.length > 0 && h('section', { 'data-key': title }, h('h2', {}, title), table([['th.grow', 'Jobs'], ...heads], jobs.map(row)),
+      Number(total) > shown && h('p.soft', {}, `The first ${number(shown)} of ${number(total)} are shown.`));
+  };
+  return [
+    held.unknown_partitions > 0 && h('p.stale', {}, `The running and retrying jobs of ${plural(held.unknown_partitions, 'partition')} are unknown.`),
+    section('Running jobs', held.running, running, [['th', 'Worker'], ['th.num', 'Attempt'], ['th.num', 'Lock expires in']]),
+    section('Retrying jobs', held.retrying, retrying, [['th.num', 'Failed attempts'], ['th.num', 'Next attempt in']]),
+  ];
+}
 
 /** @param {Details} state */
 const workers = state => h('section', { 'data-key': 'workers' }, h('h2', {}, 'Workers'), state.workers.length === 0 ? h('p.soft', {}, 'No worker is running.')

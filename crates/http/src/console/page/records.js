@@ -229,5 +229,5 @@ function nothing({ parameters, isDone, isLive, isFiltered, searched }) {
     return empty(isDone ? 'No matches' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. ${parameters.filter ? 'In a filter, = matches the whole text in the same case, and contains matches a part in any case.' : 'The search matches substrings and ignores case.'}` : 'Choose a later or earlier start, or one partition, to search less.');
   }
   if (parameters.start && parameters.start !== 'oldest') return empty('No records from there on', 'Start with the newest to see what there is.');
-  return empty('There are no records', 'None was written yet, or they were deleted after their retention time. Choose Live to see new ones come.');
+  return empty('There are no records', 'None was stored yet, or they were deleted after their retention time. Choose Live to see new ones come.');
 }

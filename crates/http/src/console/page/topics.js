@@ -2,6 +2,7 @@
 
 import { aclList } from './acls.js';
 import { rounded } from './chart.js';
+import { clientsTab, followRejections } from './clients.js';
 import { h } from './dom.js';
 import { action } from './form.js';
 import { bytes, duration, number, plural } from './format.js';
@@ -104,7 +105,7 @@ function recordCount({ partitionList }) {
 const sizes = state => state.bucketBytes === null ? [state.bytes === null ? 'size unknown' : bytes(state.bytes)]
   : [`${bytes(state.bytes)} on disk`, `${bytes(state.bucketBytes)} ${state.isTiered ? 'in object storage' : 'backed up'}`];
 
-const TABS = { records: 'Records', partitions: 'Partitions', history: 'History', settings: 'Settings', groups: 'Groups', acls: 'ACLs' };
+const TABS = { records: 'Records', partitions: 'Partitions', history: 'History', settings: 'Settings', groups: 'Groups', clients: 'Clients', acls: 'ACLs' };
 
 export function topic(page, name, chosen = 'records') {
   page.title(name);
@@ -117,8 +118,9 @@ export function topic(page, name, chosen = 'records') {
     rate = before ? Math.max(0, written) * 1000 / (asked - before.asked) : null;
     state.asked = asked;
   });
-  const tab = { records: recordsTab, partitions: partitionsTab, history: historyTab, settings: settingsTab, groups: groupsTab, acls: aclList }[chosen];
+  const tab = { records: recordsTab, partitions: partitionsTab, history: historyTab, settings: settingsTab, groups: groupsTab, clients: clientsTab, acls: aclList }[chosen];
   const render = tab?.(page, name);
+  const rejections = chosen === 'records' ? followRejections(page, name) : null;
   return () => {
     if (!tab) return trouble({ status: 404, message: `Topics have no tab “${chosen}”` });
     if (page.failure?.status === 404) return trouble(page.failure);
@@ -136,6 +138,7 @@ export function topic(page, name, chosen = 'records') {
           action('Write a record', () => openProduce(page, name, state?.partitions ?? 1), 'primary'))),
       h('nav.tabs', { 'aria-label': 'Topic' }, Object.entries(TABS).map(([key, label]) =>
         h('a', { href: key === 'records' ? link('topics', name) : link('topics', name, key), 'aria-current': key === chosen ? 'page' : null }, label))),
+      rejections?.(),
       render(state),
     ];
   };

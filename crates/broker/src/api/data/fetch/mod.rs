@@ -65,6 +65,8 @@ pub async fn handle(
             ctx.state.replicas.count_sent(at, fetched.bytes());
         }
     }
+    let sent = responses.values().filter_map(|it| Some((it.at?.topic_id, it.result.as_ref().ok()?.bytes())));
+    ctx.note_reads(sent);
     await_metadata(ctx, responses.values().filter_map(|response| response.result.as_ref().err().copied())).await;
     Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, params).into() })
 }

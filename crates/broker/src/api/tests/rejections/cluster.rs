@@ -110,6 +110,24 @@ pub(super) async fn at_a_controller() {
 }
 
 #[tokio::test]
+pub(super) async fn clients() {
+    let sole = coordinator();
+    deny(&sole.broker, CLIENT, &[(Operation::Write, T), (Operation::Write, X)]);
+    let produce =
+        message!(produce::ProduceRequest { acks: 1_i16, topic_data: [{ name: TOPIC, partition_data: [{}] }] });
+    sole.broker.ask(&produce, 9).await.unwrap();
+    sole.broker.ask(&message!(end_txn::EndTxnRequest { transactional_id: TRANSACTION }), 3).await.unwrap();
+    sole.broker.ask(&message!(heartbeat::HeartbeatRequest { group_id: GROUP }), 4).await.unwrap();
+    table! { &sole.broker;
+        describe_clients::DescribeClientsRequest 0 {}
+            [Describe T] => |r| !format!("{r:?}").contains(TOPIC);
+            [Describe G] => |r| !format!("{r:?}").contains(GROUP);
+            [Describe X] => |r| !format!("{r:?}").contains(TRANSACTION);
+            [Describe C] => |r| r.error_code == 31;
+    }
+}
+
+#[tokio::test]
 pub(super) async fn links() {
     let mut sole = coordinator();
     sole.set_mirror(raftsman_metadata::LinkState::Promoted);

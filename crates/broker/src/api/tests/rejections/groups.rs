@@ -36,6 +36,8 @@ pub(super) async fn classic_groups() {
         describe_groups::DescribeGroupsRequest 5 { groups: GROUP, include_authorized_operations: true }
             [Describe G] => |r| r.groups[0].error_code == 30;
             [Delete G] => |r| lacks_only(r.groups[0].authorized_operations, Operation::Delete, G);
+        describe_group_history::DescribeGroupHistoryRequest 0 { group_id: GROUP }
+            [Describe G] => |r| r.error_code == 30 && r.coordinator_since_ms == 0;
         list_groups::ListGroupsRequest 5 {}
             [Describe C, Describe G] => |r| r.error_code == 0 && r.groups.is_empty();
         delete_groups::DeleteGroupsRequest 2 { groups_names: GROUP }

@@ -99,6 +99,7 @@ thread_local! {
 #[test]
 fn every_permission_has_a_row_and_a_caller_without_permissions_gets_nowhere() {
     cluster::cluster();
+    cluster::clients();
     cluster::links();
     cluster::settings();
     cluster::at_a_controller();

@@ -1,0 +1,62 @@
+//! Records in a connection's activity what its requests have done.
+
+use std::sync::atomic::Ordering;
+
+use raftsman_env::time::Instant;
+use raftsman_metadata::{Operation, Resource, ResourceType};
+use raftsman_types::{ErrorCode, TopicId};
+
+use super::Context;
+use crate::clients::{Direction, Failure, Subject, is_routine};
+
+impl<S> Context<S> {
+    /// `Read` on a group is the permission of members and of those who commit.
+    pub(super) fn note_authorization(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool) {
+        match (operation, resource) {
+            _ if !is_allowed => {
+                let subject = Subject::resource(resource.resource_type(), resource.name());
+                let message = format!("{} lacks {operation:?} on {resource}", self.caller.principal);
+                self.note_failure(resource.rejection(), subject, &message);
+            }
+            (Operation::Read, Resource::Group(group)) => self.connection.activity.0.lock().on_group(group),
+            _ => {}
+        }
+    }
+
+    /// Counts the request, and notes the response's error unless the handler has explained a failure.
+    pub(super) fn note_response(&self, version: i16, error: Option<ErrorCode>, now: Instant) {
+        let Some(clients) = &self.connection.clients else { return };
+        self.connection.activity.0.lock().on_request(self.api, version, clients.time_of(now));
+        if let Some(code) = error.filter(|_| !self.has_failed.load(Ordering::Relaxed)) {
+            self.note_failure(code, Subject::None, "");
+        }
+    }
+
+    fn note_failure(&self, code: ErrorCode, subject: Subject, message: &str) {
+        if let Some(clients) = &self.connection.clients {
+            self.has_failed.store(true, Ordering::Relaxed);
+            let failure = Failure::new(Some(self.api), code, subject, message, clients.now());
+            self.connection.activity.0.lock().on_failure(failure);
+        }
+    }
+}
+
+impl Context {
+    /// Counts the bytes of records that were sent, by topic.
+    pub(super) fn note_reads(&self, topics: impl Iterator<Item = (TopicId, usize)>) {
+        let (now, mut activity) = (self.state.clients.now(), self.connection.activity.0.lock());
+        topics.for_each(|(topic, bytes)| activity.on_records(topic, Direction::Read, bytes, now));
+    }
+
+    /// A denial has been noted and logged already. A retriable error is the cluster's fault, which is logged where it occurs.
+    pub(super) fn note_rejected_write(&self, topic: &str, code: ErrorCode, reason: &str) {
+        use ErrorCode::*;
+        if is_routine(code) || matches!(code, TopicAuthorizationFailed | TransactionalIdAuthorizationFailed) {
+            return;
+        }
+        self.note_failure(code, Subject::resource(ResourceType::Topic, topic), reason);
+        if !code.is_retriable() || code == CorruptMessage {
+            self.state.clients.rejections.write(&self.caller, topic, code, reason, self.state.clients.now());
+        }
+    }
+}

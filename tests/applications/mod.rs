@@ -1,0 +1,6 @@
+//! Stages the incidents of applications with real clients. One command has to name the client, its host and the cause.
+
+mod console;
+mod groups;
+mod producers;
+mod rig;
