@@ -163,12 +163,16 @@ fn http_services_accept_certificates_and_tokens() {
     let partial = format!("{groups},users.existingSecret=u,console.oidc.issuer=https://i,console.oidc.clientId=c");
     assert_has(&render(&partial).unwrap_err(), "needs console.oidc.existingSecret");
     let whole = format!("{partial},console.oidc.existingSecret=s,console.oidc.url=https://t/,console.oidc.caSecret=ca");
+    let whole = format!("{whole},oauth.caSecret=keys-ca,console.oidc.scopes={{email,roles}}");
     assert_has(&render(&format!("{whole},image.tag=0.4.0")).unwrap_err(), "would ignore");
     let rendered = render(&whole).unwrap();
     for part in [
         "sasl.oauthbearer.groups.claim.name=groups",
         "console.url=https://t/",
         "console.oidc.client.secret=${dir:/etc/secrets/console-oidc:client-secret}",
+        "console.oidc.scopes=email,roles",
+        "ssl.truststore.location=\"/etc/secrets/oauth-ca/ca.crt\";",
+        "mountPath: /etc/secrets/oauth-ca,",
         "mountPath: /etc/secrets/console-oidc,",
         "mountPath: /etc/secrets/console-oidc-ca,",
     ] {

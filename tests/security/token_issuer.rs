@@ -14,26 +14,30 @@ pub const LOGIN_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAu
 const VALIDATOR: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
 const ISSUER: &str = "https://login.example";
 const AUDIENCE: &str = "kafka";
-const KEY_ID: &str = "first";
 
 pub struct TokenIssuer {
     key: EcdsaKeyPair,
+    pub key_id: &'static str,
 }
 
 impl TokenIssuer {
     pub fn new() -> TokenIssuer {
         let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
         let stored = EcdsaKeyPair::generate_pkcs8(algorithm, &random).expect("a key can be made");
-        TokenIssuer { key: EcdsaKeyPair::from_pkcs8(algorithm, stored.as_ref(), &random).expect("it can be read") }
+        let key = EcdsaKeyPair::from_pkcs8(algorithm, stored.as_ref(), &random).expect("it can be read");
+        TokenIssuer { key, key_id: "first" }
+    }
+
+    pub fn key_set(&self) -> Value {
+        // The public key is a marker byte and two coordinates.
+        let (x, y) = self.key.public_key().as_ref()[1..].split_at(32);
+        let [x, y] = [x, y].map(|coordinate| URL_SAFE_NO_PAD.encode(coordinate));
+        json!({"keys": [{"kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": self.key_id, "x": x, "y": y}]})
     }
 
     /// Writes the JWKS file, and has a node's listener check tokens with it.
     pub fn configure(&self, node: &mut ProcessNode, listener: &str, jwks: &Path) {
-        // The public key is a marker byte and two coordinates.
-        let (x, y) = self.key.public_key().as_ref()[1..].split_at(32);
-        let [x, y] = [x, y].map(|coordinate| URL_SAFE_NO_PAD.encode(coordinate));
-        let key = json!({"kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": KEY_ID, "x": x, "y": y});
-        std::fs::write(jwks, json!({"keys": [key]}).to_string()).expect("the file can be written");
+        std::fs::write(jwks, self.key_set().to_string()).expect("the file can be written");
         node.set("sasl.oauthbearer.jwks.endpoint.url", &format!("file://{}", jwks.display()));
         node.set("sasl.oauthbearer.expected.issuer", ISSUER);
         node.set("sasl.oauthbearer.expected.audience", AUDIENCE);
@@ -53,7 +57,7 @@ impl TokenIssuer {
 
     pub fn token_with_all(&self, changes: &Value) -> String {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_secs();
-        let header = json!({"alg": "ES256", "typ": "JWT", "kid": KEY_ID});
+        let header = json!({"alg": "ES256", "typ": "JWT", "kid": self.key_id});
         let mut claims = json!({"iss": ISSUER, "aud": AUDIENCE, "sub": "ann", "iat": now, "exp": now + 3_600});
         for (claim, value) in changes.as_object().expect("the changes are an object") {
             claims[claim] = value.clone();

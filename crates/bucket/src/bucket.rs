@@ -2,20 +2,23 @@ use std::fmt;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{Error, ObjectStore, ObjectStoreExt};
+use object_store::{Error, ObjectStore, ObjectStoreExt, PutPayload};
 use raftsman_env::runtime::multi_thread;
 use raftsman_env::runtime::{Handle, Runtime};
 use raftsman_env::thread::available_parallelism;
 use raftsman_tiering::{Bucket, BucketError, BucketFuture};
+use reqwest::StatusCode;
 
 use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;
 use crate::directory::LocalDirectory;
+use crate::transport::is_busy;
 use crate::{BucketConfig, InvalidBucket, Lookup};
 
 /// Ends a request to a cloud that makes progress forever. `transport` ends those that stall.
@@ -112,6 +115,13 @@ impl ObjectBucket {
         Ok(listed.common_prefixes.into_iter().map(String::from).collect())
     }
 
+    fn cloud(&self) -> Option<&CloudStore> {
+        match &self.store {
+            Store::Cloud(cloud) => Some(cloud),
+            Store::LocalDirectory(_) => None,
+        }
+    }
+
     async fn run<T: Send + 'static, F: Future<Output = Result<T, Error>> + Send + 'static>(
         &self,
         (verb, key): (&str, &str),
@@ -157,6 +167,30 @@ async fn get_range(store: &dyn ObjectStore, path: &Path, range: Range<u64>) -> R
     read
 }
 
+/// The library has the status only in the text of its error.
+fn status_of(error: &Error) -> Option<StatusCode> {
+    shown(error, &[]).split_once("status code: ")?.1.get(..3)?.parse().ok()
+}
+
+/// Sends checksums once the store has demanded them. Each store does so with another error code.
+async fn put_in_cloud(cloud: &CloudStore, path: &Path, payload: PutPayload) -> Result<(), Error> {
+    let Some(with_checksums) = &cloud.with_checksums else { return cloud.objects.put(path, payload).await.map(drop) };
+    if cloud.needs_checksums.load(Ordering::Relaxed) {
+        return with_checksums.put(path, payload).await.map(drop);
+    }
+    match cloud.objects.put(path, payload.clone()).await {
+        Err(error) if status_of(&error) == Some(StatusCode::BAD_REQUEST) => {
+            with_checksums.put(path, payload).await.map_err(|second| Error::Generic {
+                store: "S3",
+                source: format!("{second}; without a checksum: {error}").into(),
+            })?;
+            cloud.needs_checksums.store(true, Ordering::Relaxed);
+            Ok(())
+        }
+        outcome => outcome.map(drop),
+    }
+}
+
 async fn delete_all(store: &dyn ObjectStore, keys: Vec<String>) -> Result<(), Error> {
     let mut outcomes = store.delete_stream(stream::iter(keys).map(|key| Ok(Path::parse(key)?)).boxed());
     while let Some(outcome) = outcomes.next().await {
@@ -171,8 +205,14 @@ async fn delete_all(store: &dyn ObjectStore, keys: Vec<String>) -> Result<(), Er
 impl Bucket for ObjectBucket {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> BucketFuture<'a, ()> {
         let (path, bytes) = (Path::parse(key), parts.iter().map(|part| part.len() as u64).sum());
-        let put =
-            |store: Arc<dyn ObjectStore>| async move { store.put(&path?, parts.into_iter().collect()).await.map(drop) };
+        let cloud = self.cloud().cloned();
+        let put = |store: Arc<dyn ObjectStore>| async move {
+            let (path, payload) = (path?, PutPayload::from_iter(parts));
+            match cloud {
+                Some(cloud) => put_in_cloud(&cloud, &path, payload).await,
+                None => store.put(&path, payload).await.map(drop),
+            }
+        };
         Box::pin(self.run(("writing", key), deadline_for(bytes), put))
     }
 
@@ -208,14 +248,13 @@ impl Bucket for ObjectBucket {
     fn delete(&self, keys: Vec<String>) -> BucketFuture<'_, ()> {
         Box::pin(async move {
             let Some(first) = keys.first().cloned() else { return Ok(()) };
-            let fallback = match &self.store {
-                Store::Cloud(cloud) => cloud.without_bulk_delete.clone(),
-                Store::LocalDirectory(_) => None,
-            };
+            let fallback = self.cloud().and_then(|cloud| cloud.without_bulk_delete.clone());
             let delete = |store: Arc<dyn ObjectStore>| async move {
                 match (delete_all(&*store, keys.clone()).await, fallback) {
-                    // Stores reject DeleteObjects with many different errors.
-                    (Err(_), Some(fallback)) => delete_all(&*fallback, keys).await,
+                    // Stores reject DeleteObjects with many different errors. A busy store must not get more requests.
+                    (Err(error), Some(fallback)) if !status_of(&error).is_some_and(is_busy) => {
+                        delete_all(&*fallback, keys).await
+                    }
                     (outcome, _) => outcome,
                 }
             };

@@ -3,9 +3,10 @@
 
 use std::cell::RefCell;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as S3Key};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as S3Key, Checksum};
 use object_store::azure::{AzureConfigKey as AzureKey, MicrosoftAzureBuilder};
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::prefix::PrefixStore;
@@ -15,6 +16,10 @@ use raftsman_settings::{Setting, node};
 use crate::config::{Cloud, Credentials};
 use crate::http::Connector;
 use crate::{BucketConfig, InvalidBucket, Lookup};
+
+const GOOGLE_FILE: &str = "GOOGLE_APPLICATION_CREDENTIALS";
+const NO_AWS_PROFILES: &str = "AWS_PROFILE is set, but AWS profiles, SSO and credential_process are not supported: set \
+                               AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, as `aws configure export-credentials` prints them";
 
 /// Callers repeat what has failed, so a request only outlasts a lost connection or a busy server.
 fn retries() -> RetryConfig {
@@ -26,6 +31,10 @@ pub(crate) struct CloudStore {
     pub(crate) objects: Arc<dyn ObjectStore>,
     /// The same S3 store, deleting with DeleteObject. Not every store has DeleteObjects.
     pub(crate) without_bulk_delete: Option<Arc<dyn ObjectStore>>,
+    /// The same S3 store, uploading with a checksum header. Object Lock requires it, and some other stores reject it.
+    pub(crate) with_checksums: Option<Arc<dyn ObjectStore>>,
+    /// Whether an upload has succeeded only with a checksum.
+    pub(crate) needs_checksums: Arc<AtomicBool>,
 }
 
 /// The store, and the secrets that no message may show.
@@ -36,11 +45,12 @@ pub(crate) fn store(
 ) -> Result<(CloudStore, Vec<String>), InvalidBucket> {
     let secrets = [&config.key_id, &config.secret_key, &config.token].into_iter().flatten().cloned().collect();
     let sources = Sources { config, credentials: config.credentials()?, variables, secrets: RefCell::new(secrets) };
-    let mut without_bulk_delete = None;
+    let (mut without_bulk_delete, mut with_checksums) = (None, None);
     let store: object_store::Result<Box<dyn ObjectStore>> = match cloud {
         Cloud::S3 => {
             let builder = sources.s3(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?);
             without_bulk_delete = Some(builder.clone().with_disable_bulk_delete(true).build().map(boxed));
+            with_checksums = Some(builder.clone().with_checksum_algorithm(Checksum::SHA256).build().map(boxed));
             builder.build().map(boxed)
         }
         Cloud::Gcs => {
@@ -58,7 +68,8 @@ pub(crate) fn store(
         |store: Box<dyn ObjectStore>| -> Arc<dyn ObjectStore> { Arc::new(PrefixStore::new(store, prefix.clone())) };
     let objects = prefixed(store.map_err(rejected)?);
     let without_bulk_delete = without_bulk_delete.transpose().map_err(rejected)?.map(prefixed);
-    Ok((CloudStore { objects, without_bulk_delete }, secrets))
+    let with_checksums = with_checksums.transpose().map_err(rejected)?.map(prefixed);
+    Ok((CloudStore { objects, without_bulk_delete, with_checksums, needs_checksums: Arc::default() }, secrets))
 }
 
 fn boxed(store: impl ObjectStore) -> Box<dyn ObjectStore> {
@@ -120,6 +131,7 @@ impl Sources<'_> {
             true => endpoint.replacen("://", &format!("://{name}."), 1),
             false => endpoint.clone(),
         });
+        let has = |variable| self.optional(variable).is_some();
         let mut keys = match self.credentials {
             Credentials::Static => vec![
                 (S3Key::AccessKeyId, Some(self.setting(config.key_id.as_ref(), node::REMOTE_STORAGE_ACCESS_KEY_ID)?)),
@@ -129,6 +141,9 @@ impl Sources<'_> {
                 ),
                 (S3Key::Token, config.token.clone()),
             ],
+            Credentials::Environment if has("AWS_PROFILE") && !has("AWS_ACCESS_KEY_ID") => {
+                return Err(InvalidBucket(NO_AWS_PROFILES.to_owned()));
+            }
             Credentials::Environment => vec![
                 (S3Key::AccessKeyId, Some(self.variable("AWS_ACCESS_KEY_ID")?)),
                 (S3Key::SecretAccessKey, Some(self.variable("AWS_SECRET_ACCESS_KEY")?)),
@@ -138,6 +153,7 @@ impl Sources<'_> {
                 (S3Key::WebIdentityTokenFile, Some(self.variable("AWS_WEB_IDENTITY_TOKEN_FILE")?)),
                 (S3Key::RoleArn, Some(self.variable("AWS_ROLE_ARN")?)),
                 (S3Key::RoleSessionName, self.optional("AWS_ROLE_SESSION_NAME")),
+                (S3Key::StsEndpoint, self.optional("AWS_ENDPOINT_URL_STS")),
             ],
             Credentials::Container => match self.optional("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") {
                 Some(uri) => vec![(S3Key::ContainerCredentialsRelativeUri, Some(uri))],
@@ -152,6 +168,15 @@ impl Sources<'_> {
             Credentials::Instance => Vec::new(),
         };
         keys.push((S3Key::Endpoint, endpoint));
+        // The library does not export the type of these keys.
+        for (key, value) in
+            [("aws_server_side_encryption", &config.encryption), ("aws_sse_kms_key_id", &config.kms_key_id)]
+        {
+            keys.push((
+                key.parse().map_err(|error: object_store::Error| InvalidBucket(error.to_string()))?,
+                value.clone(),
+            ));
+        }
         let builder = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_region(region)
@@ -165,13 +190,16 @@ impl Sources<'_> {
         if let Some(endpoint) = &config.endpoint {
             builder = builder.with_base_url(endpoint);
         }
+        let from_variable =
+            (self.credentials == Credentials::Environment).then(|| self.optional(GOOGLE_FILE)).flatten();
+        // The library reports a file that cannot be read.
+        let file = from_variable.or(config.key_file.clone()).and_then(|path| std::fs::read_to_string(path).ok());
+        config.secret_key.as_ref().or(file.as_ref()).map_or(Ok(()), |json| check_google_type(json))?;
         Ok(match (self.credentials, &config.key_file) {
             (Credentials::Static, Some(path)) if config.secret_key.is_none() => builder.with_service_account_path(path),
             (Credentials::Static, _) => builder
                 .with_service_account_key(self.setting(config.secret_key.as_ref(), node::REMOTE_STORAGE_SECRET_KEY)?),
-            (Credentials::Environment, _) => {
-                builder.with_application_credentials(self.variable("GOOGLE_APPLICATION_CREDENTIALS")?)
-            }
+            (Credentials::Environment, _) => builder.with_application_credentials(self.variable(GOOGLE_FILE)?),
             (Credentials::Instance, _) => {
                 // The library prefers this file to the metadata service, and cannot be told not to.
                 let file =
@@ -222,6 +250,17 @@ impl Sources<'_> {
         let builder =
             MicrosoftAzureBuilder::new().with_container_name(name).with_account(account).with_credential_type(kind);
         Ok(given(keys).fold(builder, |builder, (key, value)| builder.with_config(key, value)))
+    }
+}
+
+fn check_google_type(json: &str) -> Result<(), InvalidBucket> {
+    match serde_json::from_str::<serde_json::Value>(json).unwrap_or_default()["type"].as_str() {
+        None | Some("service_account" | "authorized_user") => Ok(()),
+        Some(other) => Err(InvalidBucket(format!(
+            "Google credentials of the type {other:.40} are not supported: use the key of a service account, or set \
+             {}=instance on GKE or Compute Engine",
+            node::REMOTE_STORAGE_CREDENTIALS
+        ))),
     }
 }
 

@@ -1,8 +1,11 @@
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use raftsman_settings::{Setting, node};
 use reqwest::Url;
+
+use crate::waiting::Waiting;
 
 /// Returns the value of a setting or of a variable, by its name.
 pub type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -58,6 +61,10 @@ pub struct BucketConfig {
     pub(crate) token: Option<String>,
     pub(crate) proxy: Option<String>,
     pub(crate) ca_bundle_file: Option<String>,
+    /// The value of S3's header for server-side encryption.
+    pub(crate) encryption: Option<String>,
+    pub(crate) kms_key_id: Option<String>,
+    pub(crate) waiting: Option<Arc<Waiting>>,
 }
 
 impl fmt::Debug for BucketConfig {
@@ -80,6 +87,8 @@ impl BucketConfig {
                 node::RSM_ENCRYPTION_ENABLED
             )));
         }
+        let kms_key_id = settings.text(node::REMOTE_STORAGE_KMS_KEY_ID);
+        let encryption = encryption(settings, kms_key_id.is_some())?;
         let url = match url {
             Some(url) => url.to_owned(),
             None => BucketConfig::url_in(settings.0)?.ok_or_else(|| {
@@ -116,7 +125,16 @@ impl BucketConfig {
             token: settings.one_of(&[node::REMOTE_STORAGE_TOKEN, node::RSM_AZURE_SAS_TOKEN])?,
             proxy: settings.text(node::REMOTE_STORAGE_PROXY),
             ca_bundle_file: settings.text(node::REMOTE_STORAGE_CA_LOCATION),
+            encryption,
+            kms_key_id,
+            waiting: None,
         })
+    }
+
+    /// Has requests wait for minutes while the store is busy or stalled. `report` gets a line of progress now and then.
+    #[must_use]
+    pub fn waiting(self, report: fn(&str)) -> BucketConfig {
+        BucketConfig { waiting: Some(Arc::new(Waiting::new(report))), ..self }
     }
 
     /// The URL that the settings name, by our setting or by Aiven's.
@@ -173,6 +191,22 @@ impl Settings<'_> {
     fn one_of<T>(self, names: &[Setting<T>]) -> Result<Option<String>, InvalidBucket> {
         agreed(names.iter().filter_map(|setting| Some((setting.name(), self.text(*setting)?))))
     }
+}
+
+fn encryption(settings: Settings<'_>, has_kms_key: bool) -> Result<Option<String>, InvalidBucket> {
+    let (setting, key) = (node::REMOTE_STORAGE_ENCRYPTION, node::REMOTE_STORAGE_KMS_KEY_ID);
+    let Some(kind) = settings.text(setting).or_else(|| has_kms_key.then(|| "aws:kms".to_owned())) else {
+        return Ok(None);
+    };
+    let why = match ["AES256", "aws:kms", "aws:kms:dsse"].into_iter().find(|known| known.eq_ignore_ascii_case(&kind)) {
+        None => format!("{setting} must be AES256, aws:kms or aws:kms:dsse"),
+        Some("AES256") if has_kms_key => format!("{setting}=AES256 would ignore {key}: remove one of them"),
+        Some(_) if BucketConfig::url_in(settings.0)?.is_some_and(|url| !url.starts_with("s3://")) => {
+            format!("{setting} and {key} apply only to S3: remove them, and set the key as the bucket's default")
+        }
+        Some(kind) => return Ok(Some(kind.to_owned())),
+    };
+    Err(InvalidBucket(why))
 }
 
 fn agreed(mut values: impl Iterator<Item = (&'static str, String)>) -> Result<Option<String>, InvalidBucket> {

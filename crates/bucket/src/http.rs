@@ -23,7 +23,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 const NEVER_BY_PROXY: &str = "169.254.0.0/16,fd00:ec2::/32,metadata.google.internal";
 
 #[derive(Debug)]
-pub(crate) struct Connector(reqwest::Client);
+pub(crate) struct Connector(Transport);
 
 impl Connector {
     pub(crate) fn new(config: &BucketConfig) -> Result<Connector, InvalidBucket> {
@@ -42,14 +42,14 @@ impl Connector {
         }
         builder
             .build()
-            .map(Connector)
+            .map(|client| Connector(Transport { client, waiting: config.waiting.clone() }))
             .map_err(|error| InvalidBucket(format!("cannot create the HTTP client for object storage: {error}")))
     }
 }
 
 impl HttpConnector for Connector {
     fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
-        Ok(HttpClient::new(Transport(self.0.clone())))
+        Ok(HttpClient::new(self.0.clone()))
     }
 }
 

@@ -5,7 +5,7 @@
 //! credential provider.
 //!
 //! Reading order: `config` (the settings), `clouds` (a store from them), `bucket` (its requests),
-//! then `transport` and `directory` (how an outage is told from a missing object).
+//! then `transport` and `directory` (how an outage is told from a missing object), and `waiting`.
 
 mod bucket;
 mod clouds;
@@ -13,6 +13,7 @@ mod config;
 mod directory;
 mod http;
 mod transport;
+mod waiting;
 
 pub use bucket::ObjectBucket;
 pub use config::{BucketConfig, InvalidBucket, Lookup};

@@ -1,6 +1,7 @@
 //! One HTTP request to an object store. It times out when it stalls, not because the link is slow,
 //! and a gateway's response is never taken for the store's.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,9 +9,12 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use http_body_util::BodyExt;
 use object_store::client::{HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService};
+use raftsman_net::root_cause;
 use reqwest::{Body, Method, StatusCode};
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::waiting::{BACKOFF, Waiting};
 
 /// How long a request may make no progress.
 const STALL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -29,8 +33,11 @@ const INSPECTED_BYTES: usize = 1024;
 const BULK_REQUESTS: [(&str, &str); 3] =
     [("list-type=2", "ListBucketResult"), ("comp=list", "EnumerationResults"), ("delete", "DeleteResult")];
 
-#[derive(Debug)]
-pub(crate) struct Transport(pub(crate) reqwest::Client);
+#[derive(Debug, Clone)]
+pub(crate) struct Transport {
+    pub(crate) client: reqwest::Client,
+    pub(crate) waiting: Option<Arc<Waiting>>,
+}
 
 impl HttpService for Transport {
     fn call<'a: 'future, 'future>(&'a self, request: HttpRequest) -> BoxFuture<'future, Result<HttpResponse, HttpError>>
@@ -38,22 +45,51 @@ impl HttpService for Transport {
         Self: 'future,
     {
         Box::pin(async move {
-            let has = |parameter: &str| request.uri().query().unwrap_or_default().split('&').any(|it| it == parameter);
-            let root = BULK_REQUESTS.into_iter().find_map(|(parameter, root)| has(parameter).then_some(root));
-            let (method, limit) =
-                (request.method().clone(), if root.is_some() { BULK_STALL_TIMEOUT } else { STALL_TIMEOUT });
-            let mut response = self.send(request, limit).await?;
-            let body = receive(&mut response, limit).await?;
-            check_origin(&method, root, &response, &body)?;
-            let mut checked = HttpResponse::new(body.into());
-            *checked.status_mut() = response.status();
-            *checked.headers_mut() = std::mem::take(response.headers_mut());
-            Ok(checked)
+            let Some(waiting) = &self.waiting else { return self.exchange(request).await };
+            let (mut first_failure, mut pause) = (None, BACKOFF.initial);
+            loop {
+                let outcome = self.exchange(request.clone()).await;
+                let (was_reached, cause) = match &outcome {
+                    Ok(response) if is_busy(response.status()) => (true, format!("it responds {}", response.status())),
+                    Ok(_) => {
+                        waiting.on_success();
+                        return outcome;
+                    }
+                    // The response is that of a gateway, or the bucket does not exist.
+                    Err(error) if error.kind() == HttpErrorKind::Unknown => return outcome,
+                    Err(error) => (error.kind() == HttpErrorKind::Timeout, root_cause(error)),
+                };
+                if !waiting.allows_retry(*first_failure.get_or_insert_with(Instant::now), was_reached, &cause) {
+                    return outcome;
+                }
+                sleep(pause).await;
+                pause = BACKOFF.after(pause);
+            }
         })
     }
 }
 
+/// Whether the same request may succeed later.
+pub(crate) fn is_busy(status: StatusCode) -> bool {
+    (status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED)
+        || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status)
+}
+
 impl Transport {
+    async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let has = |parameter: &str| request.uri().query().unwrap_or_default().split('&').any(|it| it == parameter);
+        let root = BULK_REQUESTS.into_iter().find_map(|(parameter, root)| has(parameter).then_some(root));
+        let (method, limit) =
+            (request.method().clone(), if root.is_some() { BULK_STALL_TIMEOUT } else { STALL_TIMEOUT });
+        let mut response = self.send(request, limit).await?;
+        let body = receive(&mut response, limit).await?;
+        check_origin(&method, root, &response, &body)?;
+        let mut checked = HttpResponse::new(body.into());
+        *checked.status_mut() = response.status();
+        *checked.headers_mut() = std::mem::take(response.headers_mut());
+        Ok(checked)
+    }
+
     async fn send(&self, request: HttpRequest, limit: Duration) -> Result<reqwest::Response, HttpError> {
         let (head, body) = request.into_parts();
         let draining = body.content_length().min(MAX_BUFFERED_BYTES) / MIN_DRAINED_BYTES_PER_SECOND;
@@ -69,7 +105,7 @@ impl Transport {
                 Body::wrap_stream(chunks.map(Ok::<_, HttpError>))
             }
         };
-        let response = self.0.request(head.method, head.uri.to_string()).headers(head.headers).body(body).send();
+        let response = self.client.request(head.method, head.uri.to_string()).headers(head.headers).body(body).send();
         let stall = async { while let Ok(Ok(())) = timeout(limit, observer.changed()).await {} };
         tokio::select! {
             response = response => response.map_err(failed),

@@ -82,16 +82,40 @@ fn provider(settings: &Settings, issuer: &str) -> Result<OidcProvider, ConfigErr
 fn rules(config: &ServerConfig, issuer: &str, node_names: NodeNames) -> Result<IdTokenRules, ConfigError> {
     let settings = &config.settings;
     let user = claim(config, node::CONSOLE_OIDC_USER_CLAIM_NAME, node::SASL_OAUTHBEARER_SUB_CLAIM_NAME)?;
-    let groups = claim(config, node::CONSOLE_OIDC_GROUPS_CLAIM_NAME, node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME)?;
-    let invalid = |expected| ConfigError::Contradiction(format!("the console's groups claim must be {expected}"));
     let skew_seconds = settings.get(node::SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS).unwrap_or_default();
     Ok(IdTokenRules {
         issuer: issuer.to_owned(),
         client_id: required(settings, node::CONSOLE_OIDC_CLIENT_ID)?.to_owned(),
         user_claim: user.unwrap_or("sub").to_owned(),
-        groups_claim: groups.map(GroupsClaim::parse).transpose().map_err(invalid)?,
+        groups_claim: groups_claim(config)?,
         clock_skew: Duration::from_secs(skew_seconds.try_into().unwrap_or(0)),
         node_names,
+    })
+}
+
+fn groups_claim(config: &ServerConfig) -> Result<Option<GroupsClaim>, ConfigError> {
+    let setting = node::SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING;
+    let is_unknown_if_missing = values_of(config, setting).any(|text| setting.parse(text) == Some(true));
+    let Some(name) = claim(config, node::CONSOLE_OIDC_GROUPS_CLAIM_NAME, node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME)?
+    else {
+        let why = format!("{setting} has no effect without it");
+        let missing = ConfigError::Missing { key: node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name(), why };
+        return if is_unknown_if_missing { Err(missing) } else { Ok(None) };
+    };
+    let invalid = |expected| ConfigError::Contradiction(format!("the console's groups claim must be {expected}"));
+    let delimiter = values_of(config, node::SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER).next();
+    let mut claim = GroupsClaim::parse(name).map_err(invalid)?.with_delimiter(delimiter);
+    claim.is_unknown_if_missing = is_unknown_if_missing;
+    Ok(Some(claim))
+}
+
+/// What is set for each of the broker's listeners, for the whole node or with a listener's prefix.
+fn values_of<T>(config: &ServerConfig, setting: Setting<T>) -> impl Iterator<Item = &str> {
+    let settings = &config.settings;
+    config.listeners.broker.iter().filter_map(move |listener| {
+        let key =
+            setting.of_authentication(&listener.name, Mechanism::OauthBearer.name(), |key| settings.is_given(key));
+        settings.raw(&key).filter(|value| settings.is_given(&key) && !value.is_empty())
     })
 }
 
@@ -105,11 +129,7 @@ fn claim(
     if let Some(name) = text(settings, own) {
         return Ok(Some(name));
     }
-    let mut names = config.listeners.broker.iter().filter_map(|listener| {
-        let key =
-            of_listeners.of_authentication(&listener.name, Mechanism::OauthBearer.name(), |key| settings.is_given(key));
-        settings.raw(&key).filter(|name| settings.is_given(&key) && !name.is_empty())
-    });
+    let mut names = values_of(config, of_listeners);
     let first = names.next();
     if names.any(|other| Some(other) != first) {
         return Err(ConfigError::Missing { key: own.name(), why: format!("the listeners differ in {of_listeners}") });

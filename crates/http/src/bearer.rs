@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use raftsman_broker::api::BrokerState;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time};
-use raftsman_metadata::features::check_user_groups;
+use raftsman_metadata::features::{check_user_groups, impersonates_unknown_groups};
 use raftsman_metadata::{MetadataImage, Permission};
 use raftsman_net::{SaslServer, TokenRejection};
 use raftsman_sasl::{Identity, token_digest};
@@ -37,7 +37,7 @@ pub(crate) struct BearerTokens {
 
 /// A metadata version, and whether it has a DENY for a group. A node that ignores groups would miss that DENY.
 #[derive(Default)]
-pub(crate) struct GroupDenials(Mutex<(u64, bool)>);
+pub struct GroupDenials(Mutex<(u64, bool)>);
 
 impl GroupDenials {
     pub fn exist_in(&self, image: &MetadataImage) -> bool {
@@ -53,33 +53,36 @@ impl GroupDenials {
 impl BearerTokens {
     pub fn new(broker: &BrokerState) -> BearerTokens {
         let servers = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
-        BearerTokens { listeners: servers.filter(|it| it.takes_signed_tokens()).collect(), ..Default::default() }
+        BearerTokens { listeners: servers.filter(|it| it.takes_bearer_tokens()).collect(), ..Default::default() }
     }
 
-    /// Whether no listener accepts signed tokens.
+    /// Whether no listener shares its tokens.
     pub fn is_empty(&self) -> bool {
         self.listeners.is_empty()
     }
 
     /// `None` if the request has no token, or if no listener accepts any.
-    pub fn identify(&self, caller: &Caller, headers: &HeaderMap, image: &MetadataImage) -> Option<Outcome> {
+    pub async fn identify(&self, caller: &Caller, headers: &HeaderMap, image: &MetadataImage) -> Option<Outcome> {
         let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.trim().split_once(' ')?;
-        (scheme.eq_ignore_ascii_case("Bearer") && !self.is_empty()).then(|| self.admit(caller, token.trim(), image))
+        if !scheme.eq_ignore_ascii_case("Bearer") || self.is_empty() {
+            return None;
+        }
+        Some(self.admit(caller, token.trim(), image).await)
     }
 
-    fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
+    async fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
         if self.listeners.iter().any(|listener| !listener.has_groups_claim()) && self.group_denials.exist_in(image) {
             let why = "an ACL denies access to a group, but this node ignores the groups of tokens: set \
                        sasl.oauthbearer.groups.claim.name on all nodes";
             return Err((StatusCode::UNAUTHORIZED, why));
         }
-        let identity = self.check(caller, token).map_err(|rejection| match rejection {
+        let identity = self.check(caller, token).await.map_err(|rejection| match rejection {
             TokenRejection::Invalid => {
                 (StatusCode::UNAUTHORIZED, "the bearer token is invalid or has expired: the node's log has the cause")
             }
             TokenRejection::NoKeys => (
                 StatusCode::SERVICE_UNAVAILABLE,
-                "the node has no signing keys of the identity provider yet: try again",
+                "the node cannot fetch the signing keys of the identity provider: try again",
             ),
         })?;
         check_cluster(image, &identity).map_err(|why| (StatusCode::SERVICE_UNAVAILABLE, why))?;
@@ -87,7 +90,7 @@ impl BearerTokens {
         Ok((Caller { principal: Principal::User(identity.name), groups: identity.groups, ..caller.clone() }, expires))
     }
 
-    fn check(&self, caller: &Caller, token: &str) -> Result<Identity, TokenRejection> {
+    async fn check(&self, caller: &Caller, token: &str) -> Result<Identity, TokenRejection> {
         let key = (caller.address, token_digest(token.as_bytes()));
         if let Some((identity, checked)) = self.cache.lock().get(&key)
             && checked.elapsed() < CACHE_LIFETIME
@@ -96,7 +99,7 @@ impl BearerTokens {
             return Ok(identity.clone());
         }
         let listener = caller.listener.as_deref().unwrap_or_default();
-        let identity = SaslServer::check_token(&self.listeners, token, listener, caller.address)?;
+        let identity = SaslServer::check_token(&self.listeners, token, listener, caller.address).await?;
         let mut cache = self.cache.lock();
         if cache.len() >= MAX_CACHED {
             cache.clear();
@@ -110,6 +113,11 @@ impl BearerTokens {
 pub(crate) fn check_cluster(image: &MetadataImage, identity: &Identity) -> Result<(), &'static str> {
     if image.cluster_id.is_none() {
         return Err("the node is starting, and has not loaded its ACLs yet: try again");
+    }
+    if identity.groups.is_unknown() && !image.brokers.values().all(|broker| impersonates_unknown_groups(broker)) {
+        return Err(
+            "the user's groups are unknown, and a broker before 0.6.0 would miss their DENY: upgrade all brokers",
+        );
     }
     check_user_groups(image, &identity.groups)
 }

@@ -19,6 +19,7 @@ mod router;
 mod unread;
 mod uploads;
 
+pub use bearer::GroupDenials;
 pub use console::ConsoleOptions;
 pub use health::{NodeHandles, Status};
 pub use in_sync::set_quorum_loss_check;

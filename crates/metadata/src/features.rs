@@ -161,6 +161,11 @@ pub fn describes_console_transactions(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, BROKER_BEHAVIOR).end() >= 2
 }
 
+/// Whether a broker's release applies every group's DENY to an impersonated user whose groups are unknown.
+pub fn impersonates_unknown_groups(broker: &BrokerRegistration) -> bool {
+    *levels(&broker.features, BROKER_BEHAVIOR).end() >= 2
+}
+
 /// Whether a broker's release serves ReportShareProgress, at any finalized feature level.
 pub fn measures_share_backlog(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5

@@ -150,6 +150,7 @@ api_keys! {
     ReportShareProgress = 32030, 0;
     DescribeClients = 32040, 0;
     DescribeGroupHistory = 32041, 0;
+    DescribeCaller = 32042, 0;
 }
 
 impl ApiKey {

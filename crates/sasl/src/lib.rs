@@ -22,7 +22,8 @@ pub use credentials::{Credentials, TokenCredential};
 pub use initial_users::InitialUser;
 pub use mechanism::Mechanism;
 pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};
-pub use oauth::{BadToken, Discovery, FlowSecret, GroupsClaim, IdToken, IdTokenRules, NodeNames};
+pub use oauth::{BadToken, Discovery, ErrorResponse, FlowSecret, GroupsClaim, NodeNames};
+pub use oauth::{IdToken, IdTokenRules, VerifiedIdToken, unverified_claims};
 pub use outcome::{Identity, Rejection};
 pub use scram::{
     SCRAM_ITERATIONS, ScramAccount, ScramUsers, new_salt, salt_password, scram_credential, token_hmac, token_password,

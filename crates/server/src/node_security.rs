@@ -132,7 +132,29 @@ impl NodeSecurity {
             }
         }
         servers().for_each(|server| server.use_node_facts(names.clone(), has_groups));
+        self.log_bearer_tokens(config);
         Ok(())
+    }
+
+    fn log_bearer_tokens(&self, config: &ServerConfig) {
+        let services = [
+            (config.console.as_ref().is_some_and(|it| it.needs_authentication), "the console's API"),
+            (config.registry.as_ref().is_some_and(|it| it.needs_authentication), "the schema registry"),
+            (config.proxy.as_ref().is_some_and(|(it, _)| it.needs_authentication), "the REST proxy"),
+        ];
+        let services = Vec::from_iter(services.into_iter().filter_map(|(is_on, name)| is_on.then_some(name)));
+        let shares = |name: &&str| {
+            self.listeners.get(*name).and_then(|it| it.sasl.as_ref()).is_some_and(|it| it.takes_bearer_tokens())
+        };
+        let listeners = Vec::from_iter(config.listeners.broker.iter().map(|it| it.name.as_str()).filter(shares));
+        if !services.is_empty() && !listeners.is_empty() {
+            tracing::info!(
+                "OAuth tokens for {} are also accepted by {}; {}=false turns that off",
+                listeners.join(", "),
+                services.join(", "),
+                node::SASL_OAUTHBEARER_HTTP_ENABLE
+            );
+        }
     }
 
     /// # Errors

@@ -20,9 +20,23 @@ impl Minio {
     pub const BUCKET: &str = "tier";
     pub const KEY_ID: &str = "test-key";
     pub const SECRET_KEY: &str = "test-secret";
+    pub const KMS_KEY_ID: &str = "test-kms-key";
 
     /// Needs [`Need::Minio`].
     pub fn start() -> Minio {
+        Minio::start_with(&[])
+    }
+
+    /// The bucket has Object Lock: for a day, nobody can delete or replace a version of an object.
+    pub fn start_locked() -> Minio {
+        let minio = Minio::start_with(&["-H", "x-amz-bucket-object-lock-enabled: true"]);
+        let rule = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
+                    <Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
+        assert!(minio.request("?object-lock=", &["--request", "PUT", "--data-binary", rule]), "MinIO rejects the lock");
+        minio
+    }
+
+    fn start_with(bucket_headers: &[&str]) -> Minio {
         require(&[Need::Minio]);
         // On an address of its own, no other process takes the port of a server that is stopped.
         let [_, _, high, low] = std::process::id().to_be_bytes();
@@ -30,7 +44,9 @@ impl Minio {
         let mut minio =
             Minio { address, process: None, directory: TempDir::new().expect("a temporary folder can be made") };
         minio.restart();
-        wait_until("MinIO to make the bucket", WAIT_TIMEOUT, || minio.request(&["--request", "PUT"]));
+        wait_until("MinIO to make the bucket", WAIT_TIMEOUT, || {
+            minio.request("", &[&["--request", "PUT"], bucket_headers].concat())
+        });
         minio
     }
 
@@ -108,6 +124,7 @@ impl Minio {
         command.env_clear().env("HOME", self.directory.path()).envs([
             ("MINIO_ROOT_USER", Minio::KEY_ID),
             ("MINIO_ROOT_PASSWORD", Minio::SECRET_KEY),
+            ("MINIO_KMS_SECRET_KEY", &format!("{}:{}=", Minio::KMS_KEY_ID, "A".repeat(43))),
             ("MINIO_BROWSER", "off"),
             ("MINIO_UPDATE", "off"),
         ]);
@@ -123,9 +140,9 @@ impl Minio {
         });
     }
 
-    fn request(&self, arguments: &[&str]) -> bool {
+    fn request(&self, query: &str, arguments: &[&str]) -> bool {
         let user = format!("{}:{}", Minio::KEY_ID, Minio::SECRET_KEY);
-        let url = format!("http://{}/{}", self.address, Minio::BUCKET);
+        let url = format!("http://{}/{}{query}", self.address, Minio::BUCKET);
         let signed =
             ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", &user, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"];
         curl(&[&signed[..], arguments, &[&url]].concat())

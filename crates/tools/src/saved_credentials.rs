@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use raftsman_env::runtime::boxed;
 use raftsman_net::{OidcError, OidcProvider, SaslCredentials};
-use raftsman_sasl::AccessToken;
+use raftsman_sasl::{AccessToken, Discovery};
 use raftsman_settings::node;
 use raftsman_types::WallTime;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{sleep, timeout};
 
 use crate::failure::Failure;
+use crate::kafka::variable;
 use crate::output::complain;
 use crate::private_file::write_private;
 
@@ -53,7 +54,9 @@ pub(crate) struct ProviderOptions {
     pub issuer: String,
     pub client_id: String,
     pub scope: Option<String>,
+    pub audience: Option<String>,
     pub ca_file: Option<PathBuf>,
+    /// A URL or `none`. By default, that of `HTTPS_PROXY`.
     pub proxy: Option<String>,
 }
 
@@ -94,6 +97,10 @@ impl Tokens {
         })
     }
 
+    pub fn access_token(&self) -> &str {
+        &self.access_token
+    }
+
     pub fn is_renewable(&self) -> bool {
         self.refresh_token.is_some()
     }
@@ -107,27 +114,56 @@ impl ProviderOptions {
                 .filter(|_| key == node::SSL_TRUSTSTORE_LOCATION.name())
                 .map(|path| path.display().to_string())
         };
-        OidcProvider::new(&self.issuer, &ssl, self.proxy.as_deref())
+        OidcProvider::new(&self.issuer, &ssl, self.proxy.as_deref().filter(|proxy| *proxy != "none"))
+    }
+
+    /// Reads the provider's metadata, and returns the route on which that worked. The proxy of the environment may not
+    /// reach an internal provider, so a direct connection is tried next.
+    pub async fn discover(&self) -> Result<(OidcProvider, Discovery), OidcError> {
+        let direct = self.open()?;
+        let either = |name: &str| variable(&name.to_ascii_lowercase()).or_else(|| variable(name));
+        let url = either("HTTPS_PROXY").filter(|url| self.proxy.is_none() && !url.is_empty());
+        let mut through_proxy = String::new();
+        if let Some(proxied) = url.and_then(|url| direct.behind(&url, &either("NO_PROXY").unwrap_or_default())) {
+            match proxied.discover().await {
+                Ok(discovery) => return Ok((proxied, discovery)),
+                Err(error) => through_proxy = format!("; with HTTPS_PROXY: {error}"),
+            }
+        }
+        let discovery = direct.discover().await;
+        let discovery = discovery.map_err(|error| OidcError { text: error.text + &through_proxy, ..error })?;
+        Ok((direct, discovery))
+    }
+
+    /// The scopes of `--scope`, separated by blanks.
+    pub fn given_scopes(&self) -> Option<String> {
+        Some(Vec::from_iter(self.scope.as_ref()?.split([',', ' ']).filter(|name| !name.is_empty())).join(" "))
     }
 
     /// The caller keeps the returned lock until it has saved the tokens.
     async fn renew(&self, old: &Tokens) -> Result<(Tokens, MutexGuard<'static, ()>), OidcError> {
         let token = old.refresh_token.as_deref().ok_or_else(|| "it has no refresh token".to_owned())?;
-        let provider = self.open()?;
-        let form = [("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", &self.client_id)];
-        let discovery = provider.discover().await?;
+        let (provider, discovery) = self.discover().await?;
+        let (endpoint, scopes) = (discovery.endpoint("token_endpoint")?, self.given_scopes());
+        let mut form = vec![("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", &self.client_id)];
+        // Entra needs the scopes again. Others reject them if they have granted only some.
+        form.extend(scopes.as_deref().map(|scopes| ("scope", scopes)));
         let rotation = ROTATION.lock().await;
-        let response = provider.post(discovery.endpoint("token_endpoint")?, None, &form).await?;
-        let mut new = Tokens::read(&response)?;
+        let mut response = provider.post(endpoint, None, &form).await;
+        if scopes.is_some() && response.as_ref().is_err_and(OidcError::rejects_scope) {
+            form.pop();
+            response = provider.post(endpoint, None, &form).await;
+        }
+        let mut new = Tokens::read(&response?)?;
         new.refresh_token.get_or_insert_with(|| token.to_owned());
         Ok((new, rotation))
     }
 
     /// RFC 7009.
     async fn revoke(&self, refresh_token: &str) -> Result<(), OidcError> {
-        let provider = self.open()?;
+        let (provider, discovery) = self.discover().await?;
         let form = [("token", refresh_token), ("token_type_hint", "refresh_token"), ("client_id", &self.client_id)];
-        match provider.discover().await?.endpoint("revocation_endpoint") {
+        match discovery.endpoint("revocation_endpoint") {
             Ok(endpoint) => drop(provider.post(endpoint, None, &form).await?),
             Err(why) => complain!("WARN the refresh token is deleted, but not revoked: {why}"),
         }

@@ -89,7 +89,7 @@ impl UserGroups {
     pub fn summary(&self) -> Option<String> {
         match &self.0 {
             Membership::None => None,
-            Membership::Unknown => Some("(unknown: delegation token)".to_owned()),
+            Membership::Unknown => Some("(unknown)".to_owned()),
             Membership::Listed(listed) => Some(crate::listed(&listed.names, MAX_SUMMARY_NAMES)),
         }
     }

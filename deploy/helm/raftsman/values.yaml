@@ -78,6 +78,8 @@ oauth:
   jwksUrl: ""
   issuer: ""
   audience: ""
+  # A Secret whose ca.crt has issued the certificate of jwksUrl. By default, public CAs are trusted.
+  caSecret: ""
   # The claims with the user's name (by default `sub`) and with the groups for `Group:` ACLs, which need `users`.
   userClaim: ""
   groupsClaim: ""
@@ -131,6 +133,8 @@ console:
     url: ""
     # A Secret whose ca.crt has issued the provider's certificate. By default, public CAs are trusted.
     caSecret: ""
+    # Besides openid. By default profile and email.
+    scopes: []
     # By default those of `oauth`.
     userClaim: ""
     groupsClaim: ""

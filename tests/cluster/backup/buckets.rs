@@ -2,6 +2,8 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
@@ -16,11 +18,12 @@ use crate::tiering::azurite::Azurite;
 
 /// `settings` and `variables` are `KEY=VALUE` with blanks between. A key that begins with a dot
 /// follows `remote.storage`, and the last of two equal keys counts.
+fn find(text: &str, name: &str) -> Option<String> {
+    let mut pairs = text.split_whitespace().rev().filter_map(|pair| pair.split_once('='));
+    pairs.find(|(key, _)| *key == name || format!("remote.storage{key}") == name).map(|(_, value)| value.to_owned())
+}
+
 fn open(settings: &str, variables: &str) -> Result<ObjectBucket, InvalidBucket> {
-    let find = |text: &str, name: &str| {
-        let mut pairs = text.split_whitespace().rev().filter_map(|pair| pair.split_once('='));
-        pairs.find(|(key, _)| *key == name || format!("remote.storage{key}") == name).map(|(_, value)| value.to_owned())
-    };
     ObjectBucket::open(&BucketConfig::read(&|name| find(settings, name), None)?, &|name| find(variables, name))
 }
 
@@ -198,6 +201,45 @@ async fn objects_are_deleted_singly_if_bulk_delete_is_rejected() {
     }
 }
 
+#[tokio::test]
+async fn a_busy_store_gets_no_single_deletes_and_only_a_command_waits_for_it() {
+    static REQUESTS: AtomicUsize = AtomicUsize::new(0);
+    static REPORTS: AtomicUsize = AtomicUsize::new(0);
+    let (url, heads) = mock_store(|head, stream| match head.starts_with("GET") && REQUESTS.fetch_add(1, SeqCst) > 6 {
+        true => respond(stream, 200, "kept"),
+        false => respond(stream, 503, "<Error><Code>SlowDown</Code></Error>"),
+    });
+    let settings = format!("{S3} .endpoint={url}");
+    let bucket = open(&settings, "").unwrap();
+    failure(bucket.delete(vec!["a/b".to_owned()]).await);
+    assert!(heads.try_iter().all(|head| head.starts_with("POST")));
+    failure(bucket.get("a/b", None).await);
+    let waiting = |settings: &str| {
+        let config = BucketConfig::read(&|name| find(settings, name), None).unwrap();
+        ObjectBucket::open(&config.waiting(|_| _ = REPORTS.fetch_add(1, SeqCst)), &|_| None).unwrap()
+    };
+    assert_eq!(waiting(&settings).get("a/b", None).await, Ok("kept".into()));
+    assert!(REPORTS.swap(0, SeqCst) > 0);
+    let [closed] = raftsman_testkit::free_ports(std::net::Ipv4Addr::LOCALHOST);
+    failure(waiting(&format!("{S3} .endpoint=http://{closed}")).get("a/b", None).await);
+    assert_eq!(REPORTS.load(SeqCst), 0, "a wrong address is reported at once");
+}
+
+#[tokio::test]
+async fn uploads_have_a_checksum_only_where_it_is_required_and_request_the_encryption() {
+    for (is_required, expected_requests) in [(true, 3), (false, 2)] {
+        let (url, heads) = mock_store(move |head, stream| {
+            respond(stream, if head.contains("x-amz-checksum-sha256:") == is_required { 200 } else { 400 }, "")
+        });
+        let bucket = open(&format!("{S3} .endpoint={url} .kms.key.id=backups"), "").unwrap();
+        for key in ["a/b", "a/c"] {
+            assert_eq!(bucket.put(key, vec!["one".into()]).await, Ok(()));
+        }
+        let is_encrypted = |head: &String| head.contains("encryption: aws:kms") && head.contains("key-id: backups");
+        assert_eq!(heads.try_iter().filter(is_encrypted).count(), expected_requests);
+    }
+}
+
 /// Each request takes longer than the 20 seconds for which it may stall.
 #[tokio::test]
 async fn slow_transfers_complete_and_stalled_ones_end() {
@@ -256,6 +298,10 @@ fn settings_that_leave_the_credentials_open_are_rejected() {
         (".url=s3://b .region=r .credentials=web-identity", "AWS_WEB_IDENTITY_TOKEN_FILE is not set"),
         (".url=s3://b .region=r .credentials=container", "AWS_CONTAINER_CREDENTIALS_FULL_URI is not set"),
         (".url=s3://b .region=r .access.key.id=a .secret.key=b .ca.location=/absent", "/absent cannot be read"),
+        (".url=gs://b .kms.key.id=k", "apply only to S3"),
+        (".url=s3://b .kms.key.id=k .server.side.encryption=aes256", "would ignore"),
+        (".url=s3://b .server.side.encryption=kms", "must be AES256"),
+        (r#".url=gs://b .secret.key={"type":"external_account"}"#, "external_account are not supported"),
         (".url=gs://b", "there are no credentials"),
         (".url=gs://b .credentials=static", "remote.storage.secret.key is not set"),
         (".url=gs://b .credentials=environment", "GOOGLE_APPLICATION_CREDENTIALS is not set"),
@@ -266,4 +312,6 @@ fn settings_that_leave_the_credentials_open_are_rejected() {
         let rejection = open(settings, "").unwrap_err().to_string();
         assert!(rejection.contains(expected) && !rejection.contains("pw"), "{settings}: {rejection}");
     }
+    let rejection = open(".url=s3://b .region=r .credentials=environment", "AWS_PROFILE=work").unwrap_err();
+    assert!(rejection.to_string().contains("AWS profiles"), "{rejection}");
 }

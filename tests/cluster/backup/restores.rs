@@ -194,10 +194,11 @@ fn a_cluster_whose_disks_are_all_lost_comes_back_from_a_directory() {
 }
 
 #[test]
-#[ignore = "long: the same scenario as with a directory, and needs MinIO"]
-fn a_cluster_whose_disks_are_all_lost_comes_back_from_s3() {
-    let minio = Minio::start();
-    let settings = minio.settings();
+#[ignore = "needs MinIO"]
+fn a_cluster_whose_disks_are_all_lost_comes_back_from_s3_with_object_lock_and_kms() {
+    let minio = Minio::start_locked();
+    let mut settings = minio.settings();
+    settings.push(("remote.storage.kms.key.id".to_owned(), Minio::KMS_KEY_ID.to_owned()));
     lose_all_disks_and_restore(&Vec::from_iter(settings.iter().skip(1).map(|(key, value)| (&**key, &**value))));
 }
 

@@ -2,6 +2,8 @@
 
 mod groups;
 mod keycloak;
+mod mock_provider;
 mod provider;
 mod rig;
 mod single_sign_on;
+mod token_shapes;

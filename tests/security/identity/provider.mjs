@@ -38,8 +38,7 @@ const provider = new Provider(issuer, {
       grant_types: ['urn:ietf:params:oauth:grant-type:device_code', 'refresh_token'] },
   ],
   pkce: { required: () => true },
-  claims: { openid: ['sub', 'groups'], profile: ['name'], email: ['email'] },
-  conformIdTokenClaims: false,
+  claims: { openid: ['sub'], groups: ['groups'], profile: ['name'], email: ['email'] },
   findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: state.groups }) }),
   extraTokenClaims: () => ({ groups: state.groups }),
   features: {
@@ -48,7 +47,8 @@ const provider = new Provider(issuer, {
     deviceFlow: { enabled: true },
     revocation: { enabled: true },
     resourceIndicators: {
-      defaultResource: () => 'urn:kafka',
+      // The console's access token is for UserInfo, which rejects tokens for other APIs.
+      defaultResource: (_, client) => (client.clientId === 'console' ? undefined : 'urn:kafka'),
       useGrantedResource: () => true,
       getResourceServerInfo: () => ({ scope: 'kafka', audience: 'kafka', accessTokenFormat: 'jwt' }),
     },

@@ -65,3 +65,8 @@ pub fn ask(address: SocketAddr, path: &str, header: &str, body: &Value) -> http:
 pub fn json_of(response: &http::Response) -> Value {
     serde_json::from_str(&response.body).unwrap_or_else(|_| panic!("no JSON in {response:?}"))
 }
+
+pub fn cookie_of(response: &http::Response) -> String {
+    let cookie = response.head.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+    format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {response:?}")))
+}

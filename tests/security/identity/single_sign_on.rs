@@ -8,17 +8,13 @@ use raftsman_testkit::{
 use serde_json::{Value, json};
 
 use super::provider::{CLIENT_SECRET, Company};
-use super::rig::{CONSOLE, REGISTRY, add_acls, address, ask, json_of, prepare};
+use super::rig::{CONSOLE, REGISTRY, add_acls, address, ask, cookie_of, json_of, prepare};
 use crate::compat::browser::Browser;
 use crate::compat::clients::succeed;
+use crate::security::token_issuer::TokenIssuer;
 
 fn console(company: &Company, path: &str, header: &str, body: &Value) -> http::Response {
     ask(address(&company.cluster.nodes[0], CONSOLE), &format!("/api/{path}"), header, body)
-}
-
-fn cookie_of(response: &http::Response) -> String {
-    let cookie = response.head.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
-    format!("Cookie: {}", cookie.unwrap_or_else(|| panic!("no cookie in {response:?}")))
 }
 
 /// Returns the cookie of a new login, and the provider's redirect.
@@ -142,7 +138,10 @@ fn a_node_starts_and_accepts_passwords_while_the_provider_is_stalled() {
     company.cluster.start_nodes();
     let password = json!({ "name": "admin", "password": Password::of("admin", None).secret });
     assert_eq!(console(&company, "login", "", &password).status, 200);
-    assert_eq!(console(&company, "topics", "Authorization: Bearer a.b.c", &Value::Null).status, 503);
+    let bearer = |issuer| format!("Authorization: Bearer {}", TokenIssuer::new().token_with("iss", &json!(issuer)));
+    let statuses =
+        [&company.issuer, "other"].map(|issuer| console(&company, "topics", &bearer(issuer), &Value::Null).status);
+    assert_eq!(statuses, [503, 401]);
     company.set(&json!({ "isStalled": false, "user": "admin" }));
     company.wait_for_keys();
     let (cookie, redirect) = begin(&company);
@@ -206,7 +205,7 @@ fn after_the_device_flow_commands_need_no_flags_and_renew_the_token_once() {
     company.visit(&sign_on.wait_for("the address", WAIT_TIMEOUT, |text| {
         Some(text.split_once("Or open ")?.1.split_once(' ')?.0.to_owned())
     }));
-    finish(sign_on).unwrap();
+    assert!(finish(sign_on).unwrap().contains("Principal: User:ann"));
 
     let path = company.home.path().join("raftsman/profiles/work.login");
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);

@@ -89,6 +89,9 @@ const SAMPLING_REQUESTS: &[ApiKey] = &[
     ApiKey::DescribeShareGroupOffsets,
 ];
 
+/// Stands in place of the names of groups, which have no control characters.
+const UNKNOWN_GROUPS: &str = "\x01";
+
 const PROXY_CLIENT_ID: &str = "raftsman-http-proxy";
 
 /// The APIs that the REST proxy may use on behalf of a user.
@@ -120,6 +123,7 @@ pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
 /// and rejects names with the control characters that are the separators here.
 fn impersonating_client_id(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
     let groups = match user.groups.names() {
+        [] if user.groups.is_unknown() => format!("Groups:{UNKNOWN_GROUPS}\0;"),
         [] => String::new(),
         names => format!("Groups:{}\0;", names.join("\n")),
     };
@@ -170,6 +174,7 @@ fn parse(client_id: &str) -> Option<(IncarnationId, Caller)> {
     let (incarnation, rest) = named.strip_prefix(';')?.split_once(';')?;
     let (address, rest) = rest.split_once(';')?;
     let (groups, user) = match rest.strip_prefix("Groups:").and_then(|rest| rest.split_once("\0;")) {
+        Some((UNKNOWN_GROUPS, user)) => (UserGroups::UNKNOWN, user),
         Some((names, user)) => (UserGroups::new(names.split('\n').map(str::to_owned).collect()), user),
         None => (UserGroups::NONE, rest),
     };
@@ -186,9 +191,9 @@ mod tests {
         let own = IncarnationId(raftsman_types::Uuid([1; 16]));
         for (address, name) in [(Some("::1"), "CN=a;User:b, O=c"), (Some("10.0.0.1"), "alice"), (None, "")] {
             let address = address.map(|address| address.parse().unwrap());
-            for groups in [vec![], vec![String::new()], vec!["a;User:admin".to_owned(), "b,c".to_owned()]] {
-                let user =
-                    Caller { address, groups: UserGroups::new(groups), ..Caller::of(Principal::User(name.into())) };
+            let lists = [vec![], vec![String::new()], vec!["a;User:admin".to_owned(), "b,c".to_owned()]];
+            for groups in lists.map(UserGroups::new).into_iter().chain([UserGroups::UNKNOWN]) {
+                let user = Caller { address, groups, ..Caller::of(Principal::User(name.into())) };
                 assert_eq!(parse(&console_client_id(own, Some(&user))), Some((own, user)));
             }
         }

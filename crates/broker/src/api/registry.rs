@@ -211,6 +211,7 @@ pub static APIS: &[Api] = admin::with_forwarded![
     api!(reading ApiKey::DescribeClients, 0..=0, cluster::describe_clients::handle, needs Describe Cluster,
         asks [Describe Topic, Describe Group, Describe TransactionalId]),
     api!(ApiKey::DescribeGroupHistory, 0..=0, groups::describe_group_history::handle, needs Describe Group),
+    api!(reading ApiKey::DescribeCaller, 0..=0, cluster::describe_caller::handle, open),
     api!(ApiKey::VerifyReplicas, 0..=0, cluster::verify_replicas::handle, needs Alter Cluster),
     api!(ApiKey::SkipCorruptRecords, 0..=0, cluster::skip_corrupt_records::handle, asks [Alter Cluster]),
 ];

@@ -194,6 +194,7 @@ fn bucket_settings(file: Option<&Path>) -> Result<BTreeMap<String, String>, Fail
 
 fn open(settings: &BTreeMap<String, String>, url: &str) -> Result<ObjectBucket, Failure> {
     let config = BucketConfig::read(&|name| settings.get(name).cloned(), Some(url)).map_err(invalid_bucket)?;
+    let config = config.waiting(|progress| complain!("WARN {progress}"));
     ObjectBucket::open(&config, &|name| std::env::var(name).ok()).map_err(invalid_bucket)
 }
 

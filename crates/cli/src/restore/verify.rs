@@ -25,20 +25,31 @@ pub(super) async fn verify(bucket: &ObjectBucket, arguments: &RestoreArguments) 
     let is_read = |name: &str| {
         arguments.topic.as_ref().is_none_or(|topic| topic == name) || is_internal_topic(name) || name == SCHEMAS
     };
-    let (mut topics, mut bytes, mut problems) = (0, 0, 0);
+    let (mut topics, mut bytes, mut problems, mut unverified) = (0, 0, 0, 0);
     for (name, &topic_id) in backup.image.topic_ids.iter().filter(|(name, _)| is_read(name)) {
         let logs = stream::iter(backup.image.remote_logs_of(topic_id));
         let logs = logs.map(|(partition, log)| verify_log(TopicIdPartition { topic_id, partition }, log));
         let results: Vec<_> = logs.buffered(TRANSFERS).collect().await;
         (topics, bytes) = (topics + 1, bytes + results.iter().flatten().sum::<u64>());
-        let errors = results.into_iter().filter_map(Result::err).map(|error| error.to_string());
-        for problem in errors.chain(backup.check_complete(topic_id).err()) {
+        let (corrupt, failed): (Vec<_>, Vec<_>) =
+            results.into_iter().filter_map(Result::err).partition(BucketError::is_corruption);
+        if let Some(error) = failed.first() {
+            complain!("{name} is not verified: {error}");
+            unverified += 1;
+        }
+        for problem in corrupt.iter().map(ToString::to_string).chain(backup.check_complete(topic_id).err()) {
             complain!("{name}: {problem}");
             problems += 1;
         }
     }
     if problems > 0 {
         return Err(Failure::Message(format!("The backup has {}, named above.", count(problems, "problem"))));
+    }
+    if unverified > 0 {
+        let topics = count(unverified, "topic");
+        return Err(Failure::Message(format!(
+            "Requests to the store failed, so {topics} could not be verified. Try again."
+        )));
     }
     say!("Verified {} with {bytes} bytes.", count(topics, "topic"));
     Ok(())

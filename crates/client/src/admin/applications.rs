@@ -7,6 +7,7 @@ use std::time::Duration;
 use raftsman_env::task::JoinSet;
 use raftsman_env::time::timeout;
 use raftsman_protocol::messages::api_versions::ApiVersionsRequest;
+use raftsman_protocol::messages::describe_caller::{DescribeCallerRequest, DescribeCallerResponse};
 use raftsman_protocol::messages::describe_clients::{DescribeClientsRequest, DescribeClientsResponse};
 use raftsman_protocol::messages::describe_group_history::DescribeGroupHistoryRequest;
 use raftsman_protocol::messages::describe_share_group_offsets::{
@@ -59,6 +60,19 @@ impl Client {
         }
         clients.hide_tools();
         Ok(clients)
+    }
+
+    /// The principal and the groups of this client.
+    ///
+    /// # Errors
+    /// No broker responded. `UNSUPPORTED_VERSION` for Kafka and for releases before 0.6.0.
+    pub async fn describe_caller(&self) -> Result<DescribeCallerResponse, ClientError> {
+        let ask = async || {
+            let connection = self.any_connection().await?;
+            require_extension(&connection, ApiKey::DescribeCaller, "Showing the user's groups").await?;
+            connection.request(&DescribeCallerRequest::default(), 0).await
+        };
+        self.retried("reading the user's groups", ask).await
     }
 
     async fn clients_of(&self, broker: i32) -> Result<DescribeClientsResponse, ClientError> {

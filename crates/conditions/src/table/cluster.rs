@@ -151,4 +151,9 @@ kinds! {
         remedy: "Set `sasl.oauthbearer.groups.claim.name` on all nodes",
         page: "security/identity-provider",
     }
+    GROUPS_OPTIONAL = Warning "groups-optional" "A token without groups escapes a group's DENY" {
+        line: Advice,
+        remedy: "Set `sasl.oauthbearer.groups.unknown.if.missing=true` on all nodes",
+        page: "security/identity-provider",
+    }
 }

@@ -133,6 +133,7 @@ macro_rules! for_each_request {
             verify_replicas::VerifyReplicasRequest,
             report_share_progress::ReportShareProgressRequest,
             skip_corrupt_records::SkipCorruptRecordsRequest,
+            describe_caller::DescribeCallerRequest,
             describe_clients::DescribeClientsRequest,
             describe_group_history::DescribeGroupHistoryRequest,
             describe_quarantine::DescribeQuarantineRequest,

@@ -84,7 +84,7 @@ impl ApiAuthenticator {
         }
         let unknown =
             |why: &str| Unauthenticated { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
-        match self.tokens.identify(&caller, headers, &self.metadata.load()) {
+        match self.tokens.identify(&caller, headers, &self.metadata.load()).await {
             Some(Ok((user, expires))) => return Ok((user, Some(expires))),
             Some(Err((StatusCode::UNAUTHORIZED, why))) => return Err(unknown(why)),
             Some(Err((status, why))) => {

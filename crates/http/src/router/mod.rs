@@ -160,7 +160,7 @@ async fn check(
     let logins = console.logins.as_ref().filter(|_| caller.principal == Principal::anonymous());
     let session = logins.map(|logins| (logins, request.headers().clone()));
     if let Some((logins, headers)) = &session {
-        let (user, has_session) = match logins.identify(&caller, headers, &console.metadata.load()) {
+        let (user, has_session) = match logins.identify(&caller, headers, &console.metadata.load()).await {
             Ok(identified) => identified,
             Err(rejection) => return Ok(*rejection),
         };
@@ -189,8 +189,7 @@ async fn check(
     let response = if is_change { large_bodies::run(request, next).await? } else { next.run(request).await };
     // Some requests wait for news, and the session may have ended meanwhile. A change keeps its
     // response, because it has been made.
-    let session = session.filter(|_| !is_change);
-    let ended =
-        session.and_then(|(logins, headers)| logins.identify(&caller, &headers, &console.metadata.load()).err());
+    let Some((logins, headers)) = session.filter(|_| !is_change) else { return Ok(response) };
+    let ended = logins.identify(&caller, &headers, &console.metadata.load()).await.err();
     Ok(ended.map_or(response, |rejection| *rejection))
 }

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -121,6 +122,14 @@ impl Identity {
         }
         // Ignore the result, because the connection is closed in any case.
         let _ = timeout(REJECTION_LINGER, stream.read(&mut [0; 512])).await;
+    }
+
+    /// See [`Step::AwaitKeys`].
+    pub(super) fn poll_keys(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        match &mut self.auth {
+            AuthState::Required(authenticator, _) => authenticator.poll_keys(cx),
+            AuthState::None | AuthState::Optional(_) => Poll::Ready(()),
+        }
     }
 
     /// Processes the frame if it is part of the SASL exchange. Any other frame is returned as [`Step::Serve`].

@@ -98,6 +98,8 @@ pub(crate) struct Connection {
     pipeline: Pipeline,
     output: Output,
     identity: Identity,
+    /// A SASL token that waits for the provider's signing keys. Later frames wait behind it.
+    held_token: Option<(Bytes, Charge)>,
     /// Whether a request had a broker's client ID. Checked only if the connection uses a slot reserved for brokers.
     is_from_broker: bool,
     timer: Pin<Box<Sleep>>,
@@ -145,6 +147,7 @@ impl Connection {
             pipeline: Pipeline::new(),
             output: Output::new(shared.responses.reservation()),
             identity,
+            held_token: None,
             is_from_broker: false,
             timer: Box::pin(sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
@@ -206,7 +209,7 @@ impl Connection {
         if self.dispatcher.poll_close(cx).is_ready() {
             self.end(End::Refresh);
         }
-        let mut progress = self.take_frames();
+        let mut progress = self.resume_authentication(cx) | self.take_frames();
         // If there is still space for requests, `take_frames` has dispatched all buffered frames. Only then may the
         // socket be read below, because a read that finds EOF would discard any frames that are still buffered.
         let took_all_frames = self.has_space();
@@ -258,6 +261,7 @@ impl Connection {
 
     fn has_space(&self) -> bool {
         self.ending.is_none()
+            && self.held_token.is_none()
             && self.pipeline.muted_until().is_none()
             && (self.pipeline.is_empty() || self.dispatcher.may_read_ahead())
             && self.pipeline.len() < self.shared.config.max_in_flight_requests
@@ -289,12 +293,24 @@ impl Connection {
             };
             taken = true;
             self.output.on_request(&mut self.socket);
-            let took = contain("reading a request", || self.take_frame(frame, charge));
-            if let Err(close) = took.unwrap_or_else(|panicked| Err(panicked.into())) {
-                self.end(close.into());
-            }
+            self.take_frame_or_end(frame, charge);
         }
         taken
+    }
+
+    fn resume_authentication(&mut self, cx: &mut Context<'_>) -> bool {
+        let Some((frame, charge)) = self.held_token.take_if(|_| self.identity.poll_keys(cx).is_ready()) else {
+            return false;
+        };
+        self.take_frame_or_end(frame, charge);
+        true
+    }
+
+    fn take_frame_or_end(&mut self, frame: Bytes, charge: Charge) {
+        let took = contain("reading a request", || self.take_frame(frame, charge));
+        if let Err(close) = took.unwrap_or_else(|panicked| Err(panicked.into())) {
+            self.end(close.into());
+        }
     }
 
     fn take_frame(&mut self, frame: Bytes, charge: Charge) -> Result<(), CloseReason> {
@@ -316,6 +332,7 @@ impl Connection {
                 self.pipeline.push(request, charge);
                 return Ok(());
             }
+            Step::AwaitKeys(frame) => self.held_token = Some((frame, charge)),
             Step::Respond(response) => self.pipeline.push(Dispatched::from_frame(response), charge),
             // Authentication failed. Delay the error response as well as the close, to slow down repeated attempts:
             // clients retry as soon as they get the response.

@@ -13,7 +13,7 @@ use raftsman_env::runtime::BoxFuture;
 use raftsman_env::time::{sleep, timeout};
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Client, Proxy, RequestBuilder, Url, redirect};
+use reqwest::{Client, NoProxy, Proxy, RequestBuilder, Url, redirect};
 use tokio::sync::Notify;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
 use tower::util::MapResponseLayer;
@@ -87,6 +87,14 @@ impl HttpClient {
         let proxy = Url::parse(url).ok().filter(|url| url.scheme() == "http").and_then(|url| Proxy::all(url).ok());
         let proxy = proxy.ok_or("the proxy's URL must have the form http://[USER:PASSWORD@]HOST:PORT")?;
         Ok(HttpClient { proxy: Some(Arc::new(proxy)), ..self })
+    }
+
+    /// Sends HTTPS requests through the proxy at `url`, except to the hosts in `exceptions`. As for curl, the URL's
+    /// scheme is optional. `None` if it is not that of an HTTP proxy.
+    pub(super) fn through_unless(self, url: &str, exceptions: &str) -> Option<HttpClient> {
+        let is_http = url.split_once("://").is_none_or(|(scheme, _)| ["http", "https"].contains(&scheme));
+        let proxy = Proxy::https(url).ok().filter(|_| is_http)?.no_proxy(NoProxy::from_string(exceptions));
+        Some(HttpClient { proxy: Some(Arc::new(proxy)), ..self })
     }
 
     /// A client for another URL, with the same truststore and proxy.

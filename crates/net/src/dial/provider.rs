@@ -10,13 +10,15 @@ use raftsman_env::runtime::current_thread;
 use raftsman_env::task::spawn_blocking;
 use raftsman_env::thread;
 use raftsman_env::time::{Instant, sleep};
-use raftsman_sasl::TokenRequest;
+use raftsman_sasl::{ErrorResponse, TokenRequest};
 use raftsman_types::Backoff;
 
 use super::http::{HttpClient, HttpLimits};
 use crate::redaction::Redaction;
 
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
+/// Kubernetes serves its signing keys only as the second type (RFC 7517).
+pub(super) const ACCEPTED_TYPES: &str = "application/json, application/jwk-set+json, */*;q=0.1";
 
 /// An endpoint of an OAuth provider.
 #[derive(Clone)]
@@ -126,7 +128,7 @@ impl Provider {
                 return read.map(Bytes::from).map_err(|error| self.unusable(error));
             }
         };
-        let mut headers = vec![("accept", "application/json")];
+        let mut headers = vec![("accept", ACCEPTED_TYPES)];
         if let Some(request) = request {
             headers.push(("authorization", request.authorization.as_str()));
             headers.push(("content-type", "application/x-www-form-urlencoded"));
@@ -137,8 +139,8 @@ impl Provider {
         if status.is_success() {
             return Ok(body);
         }
-        let code = TokenRequest::error_in(&body).map(|code| format!(" ({code})")).unwrap_or_default();
-        let why = format!("it responded with {status}{code}");
+        let cause = ErrorResponse::read(&body, request.map(|request| request.authorization.as_str()), "");
+        let why = format!("it responded with {status}{cause}");
         let is_passing =
             status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
         Err(if is_passing { self.unavailable(why) } else { self.unusable(why) })

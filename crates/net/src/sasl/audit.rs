@@ -40,7 +40,10 @@ impl AuthenticationLog {
             address = attempt.address.map(|address| address.to_string()),
             listener = attempt.listener,
             mechanism = attempt.mechanism,
-            groups = Some(identity.groups.names().join(", ")).filter(|names| !names.is_empty()),
+            groups = match identity.groups.names() {
+                [] => identity.groups.summary(),
+                names => Some(names.join(", ")),
+            },
             delegation_token = identity.is_by_token.then_some(true),
             "audit: login accepted"
         );

@@ -1,7 +1,9 @@
 use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
+use raftsman_env::runtime::BoxFuture;
 use raftsman_env::time::Instant;
 use raftsman_protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use raftsman_protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -11,6 +13,7 @@ use raftsman_sasl::{Identity, Mechanism, Rejection, ServerAuthenticator, ServerS
 use raftsman_types::{ErrorCode, Principal, UserGroups};
 
 use super::audit::Attempt;
+use super::bearer::NO_CURRENT_KEYS;
 use super::server::SaslServer;
 use crate::CloseReason;
 use crate::clock::time_until;
@@ -32,6 +35,9 @@ pub(crate) struct Authenticator {
     stage: Stage,
     session: Option<Session>,
     authentications: u64,
+    key_fetch: Option<BoxFuture<'static, bool>>,
+    /// The result of the fetch for which the current token has waited.
+    are_keys_current: Option<bool>,
 }
 
 enum Stage {
@@ -67,16 +73,32 @@ pub(crate) enum Step {
     /// Serve the frame as an ordinary request.
     Serve(Bytes),
     Respond(Frame),
+    /// The frame has a token with an unknown signing key. Offer it again when [`Authenticator::poll_keys`] is ready.
+    AwaitKeys(Bytes),
     /// Send the response, if any, and close the connection.
     Reject(Option<Frame>, CloseReason),
 }
 
-/// The response to a SASL token and the lifetime of the new session, or an error message for the client.
-type Reply = Result<(Vec<u8>, Option<Duration>), String>;
+/// The result of a SASL token.
+enum Reply {
+    /// The response, and the lifetime of the new session.
+    Token(Vec<u8>, Option<Duration>),
+    /// The message for the client.
+    Failed(String),
+    KeyUnknown,
+}
 
 impl Authenticator {
     pub fn new(server: Arc<SaslServer>, peer: Arc<Peer>) -> Authenticator {
-        Authenticator { server, peer, stage: Stage::Begins, session: None, authentications: 0 }
+        Authenticator {
+            server,
+            peer,
+            stage: Stage::Begins,
+            session: None,
+            authentications: 0,
+            key_fetch: None,
+            are_keys_current: None,
+        }
     }
 
     /// The client's principal after authentication.
@@ -105,6 +127,15 @@ impl Authenticator {
         self.session.is_none().then_some((shortest, self.server.max_receive_bytes))
     }
 
+    /// Pending while a token waits for the provider's signing keys.
+    pub fn poll_keys(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        if let Some(fetch) = &mut self.key_fetch {
+            self.are_keys_current = Some(ready!(fetch.as_mut().poll(cx)));
+            self.key_fetch = None;
+        }
+        Poll::Ready(())
+    }
+
     /// Handles the next frame.
     ///
     /// # Errors
@@ -112,7 +143,7 @@ impl Authenticator {
     pub fn take(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
         let awaits_token = match self.stage {
             Stage::Rejected => return Err(CloseReason::because("a request after a failed authentication")),
-            Stage::Token { is_bare: true, .. } => return Ok(self.bare_token(&frame, now)),
+            Stage::Token { is_bare: true, .. } => return Ok(self.bare_token(frame, now)),
             Stage::Token { is_bare: false, .. } => true,
             Stage::Begins => false,
         };
@@ -187,17 +218,18 @@ impl Authenticator {
     }
 
     fn token(&mut self, frame: Bytes, now: Instant) -> Result<Step, CloseReason> {
-        let (header, request): (_, SaslAuthenticateRequest) = decode(frame)?;
+        let (header, request): (_, SaslAuthenticateRequest) = decode(frame.clone())?;
         let respond = |response: SaslAuthenticateResponse| encode(ApiKey::SaslAuthenticate, &header, &response);
         match self.reply(&request.auth_bytes, now) {
-            Ok((token, lifetime)) => respond(SaslAuthenticateResponse {
+            Reply::KeyUnknown => Ok(self.on_unknown_key(frame)),
+            Reply::Token(token, lifetime) => respond(SaslAuthenticateResponse {
                 auth_bytes: token.into(),
                 session_lifetime_ms: i64::try_from(lifetime.unwrap_or_default().as_millis()).unwrap_or(i64::MAX),
                 error_message: None,
                 ..Default::default()
             })
             .map(Step::Respond),
-            Err(message) => respond(SaslAuthenticateResponse {
+            Reply::Failed(message) => respond(SaslAuthenticateResponse {
                 error_code: ErrorCode::SaslAuthenticationFailed.code(),
                 error_message: Some(Str::copy_from(&message)),
                 ..Default::default()
@@ -206,28 +238,48 @@ impl Authenticator {
         }
     }
 
-    fn bare_token(&mut self, token: &[u8], now: Instant) -> Step {
-        match self.reply(token, now) {
-            Ok((token, _)) => {
+    fn bare_token(&mut self, frame: Bytes, now: Instant) -> Step {
+        match self.reply(&frame, now) {
+            Reply::KeyUnknown => self.on_unknown_key(frame),
+            Reply::Token(token, _) => {
                 let mut response = Writer::new();
                 token.iter().for_each(|byte| response.i8(byte.cast_signed()));
                 Step::Respond(response.finish())
             }
-            Err(message) => Step::Reject(None, CloseReason::because(message)),
+            Reply::Failed(message) => Step::Reject(None, CloseReason::because(message)),
         }
+    }
+
+    fn on_unknown_key(&mut self, frame: Bytes) -> Step {
+        if self.are_keys_current.take().is_none() {
+            self.key_fetch = Some(self.server.refresh_keys());
+            return Step::AwaitKeys(frame);
+        }
+        // The token may be valid, and the client would treat an error response as fatal.
+        self.stage = Stage::Rejected;
+        self.server.log.log_failure(self.attempt(Mechanism::OauthBearer.name()), None, NO_CURRENT_KEYS);
+        Step::Reject(None, CloseReason::because(NO_CURRENT_KEYS))
     }
 
     fn reply(&mut self, token: &[u8], now: Instant) -> Reply {
         let (mechanism, is_bare, auth) = match std::mem::replace(&mut self.stage, Stage::Rejected) {
             Stage::Token { mechanism, is_bare, auth: Progress::Running(auth) } => (mechanism, is_bare, auth),
-            Stage::Token { auth: Progress::Failed(message), .. } => return Err(message.to_owned()),
-            Stage::Begins | Stage::Rejected => return Err("a SASL token without a SaslHandshake".to_owned()),
+            Stage::Token { auth: Progress::Failed(message), .. } => return Reply::Failed(message.to_owned()),
+            Stage::Begins | Stage::Rejected => return Reply::Failed("a SASL token without a SaslHandshake".to_owned()),
         };
-        let (challenge, auth) = match self.server.step(auth, token) {
+        let step = self.server.step(auth, token);
+        if matches!(step, ServerStep::BadToken { is_key_unknown: true, .. }) && self.are_keys_current != Some(true) {
+            self.stage =
+                Stage::Token { mechanism, is_bare, auth: Progress::Running(ServerAuthenticator::new(mechanism)) };
+            return Reply::KeyUnknown;
+        }
+        self.are_keys_current = None;
+        let (challenge, auth) = match step {
             ServerStep::Accepted(response, identity) => {
-                return Ok((response, self.begin_session(mechanism, &identity, now)?));
+                let lifetime = self.begin_session(mechanism, &identity, now);
+                return lifetime.map_or_else(Reply::Failed, |lifetime| Reply::Token(response, lifetime));
             }
-            ServerStep::Rejected(rejection) => return Err(self.reject(mechanism, &rejection)),
+            ServerStep::Rejected(rejection) => return Reply::Failed(self.reject(mechanism, &rejection)),
             ServerStep::Challenge(challenge, auth) => (challenge, Progress::Running(auth)),
             ServerStep::BadToken { rejection, .. } => (
                 self.reject(mechanism, &rejection).into_bytes(),
@@ -235,7 +287,7 @@ impl Authenticator {
             ),
         };
         self.stage = Stage::Token { mechanism, is_bare, auth };
-        Ok((challenge, None))
+        Reply::Token(challenge, None)
     }
 
     /// Logs the rejection, and returns the message for the client.

@@ -4,10 +4,11 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use raftsman_env::runtime::BoxFuture;
 use raftsman_env::time::Instant;
 use raftsman_sasl::{
-    AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, Rejection, ScramUsers, ServerAuthenticator,
-    ServerStep, TokenRules, Trust, Verifier,
+    AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, ScramUsers, ServerAuthenticator, ServerStep,
+    TokenRules, Trust, Verifier,
 };
 use raftsman_types::{ScramMechanism, UserGroups};
 use tokio::sync::Semaphore;
@@ -30,6 +31,8 @@ pub struct SaslSettings {
     pub own: Option<SaslCredentials>,
     pub token_rules: Option<TokenRules>,
     pub token_keys: Option<KeySource>,
+    /// `sasl.oauthbearer.http.enable`.
+    pub shares_tokens_with_http: bool,
     /// `sasl.server.max.receive.size`: the largest request of a client that is not authenticated
     /// yet.
     pub max_receive_bytes: usize,
@@ -50,6 +53,7 @@ impl SaslSettings {
             own: None,
             token_rules: None,
             token_keys: None,
+            shares_tokens_with_http: true,
             max_receive_bytes: SaslSettings::MAX_RECEIVE_BYTES,
             failure_delay: Duration::from_millis(100),
         }
@@ -60,15 +64,6 @@ impl fmt::Debug for SaslSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("SaslSettings").field("mechanisms", &self.mechanisms).finish_non_exhaustive()
     }
-}
-
-/// Why a bearer token is not accepted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TokenRejection {
-    /// The audit log has the cause.
-    Invalid,
-    /// The token may be valid, but the provider's signing keys are not loaded yet.
-    NoKeys,
 }
 
 /// What a listener has to know about the node's other listeners.
@@ -85,7 +80,8 @@ pub struct SaslServer {
     mechanisms: Vec<(Mechanism, Option<Duration>)>,
     verifier: Verifier,
     credentials: OnceLock<Arc<dyn Credentials>>,
-    keys: Option<SigningKeys>,
+    pub(super) keys: Option<SigningKeys>,
+    shares_tokens_with_http: bool,
     node: OnceLock<NodeFacts>,
     /// Whether nodes authenticate to this listener with OAuth tokens.
     has_node_tokens: bool,
@@ -121,6 +117,7 @@ impl SaslServer {
             verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
             credentials: OnceLock::new(),
             keys,
+            shares_tokens_with_http: settings.shares_tokens_with_http,
             node: OnceLock::new(),
             has_node_tokens: settings.own.is_some_and(|own| own.mechanism() == Mechanism::OauthBearer),
             log: AuthenticationLog::default(),
@@ -143,11 +140,22 @@ impl SaslServer {
         self.verifier.tokens.as_ref().is_some_and(|rules| rules.groups_claim.is_some())
     }
 
+    /// Whether a client can escape a group's DENY with a token that lacks the claim.
+    pub fn trusts_missing_groups(&self) -> bool {
+        let claim = self.verifier.tokens.as_ref().and_then(|rules| rules.groups_claim.as_ref());
+        claim.is_some_and(|claim| !claim.is_unknown_if_missing)
+    }
+
     pub fn takes_signed_tokens(&self) -> bool {
         self.signed_token_rules().is_some()
     }
 
-    fn signed_token_rules(&self) -> Option<&TokenRules> {
+    /// Whether the HTTP listeners accept the tokens that this listener accepts.
+    pub fn takes_bearer_tokens(&self) -> bool {
+        self.shares_tokens_with_http && self.takes_signed_tokens()
+    }
+
+    pub(super) fn signed_token_rules(&self) -> Option<&TokenRules> {
         self.verifier.tokens.as_ref().filter(|rules| matches!(rules.trust, Trust::Signed { .. }))
     }
 
@@ -186,66 +194,6 @@ impl SaslServer {
             server.log.log_failure(attempt(""), Some(name), "no such user, or a wrong password");
         }
         false
-    }
-
-    /// Checks a bearer token that was sent to an HTTP listener, and writes one audit log line. The first of `servers`
-    /// for which the token was issued decides. Those with a groups claim come first, so that no DENY is missed.
-    ///
-    /// # Errors
-    /// The token is unsigned, names a node, or is not accepted.
-    pub fn check_token(
-        servers: &[Arc<SaslServer>],
-        token: &str,
-        listener: &str,
-        from: Option<IpAddr>,
-    ) -> Result<Identity, TokenRejection> {
-        let attempt = Attempt { listener, address: from, mechanism: Mechanism::OauthBearer.name() };
-        let with_groups = |has: bool| servers.iter().filter(move |server| server.has_groups_claim() == has);
-        let mut failure: Option<(&Arc<SaslServer>, Rejection)> = None;
-        let mut lacking_key = Vec::new();
-        for server in with_groups(true).chain(with_groups(false)) {
-            let Some(rules) = server.signed_token_rules() else { continue };
-            if server.awaits_keys() {
-                server.log.log_failure(attempt, None, "the provider's signing keys (JWKS) are not loaded yet");
-                return Err(TokenRejection::NoKeys);
-            }
-            let bad = match server.verify_bearer(rules, token) {
-                Ok(identity) => {
-                    server.log.log_success(attempt, &identity);
-                    return Ok(identity);
-                }
-                Err(bad) => bad,
-            };
-            lacking_key.extend(server.keys.as_ref().filter(|_| bad.is_key_unknown));
-            // Only a listener that could verify the signature knows the name, and its reason is the most useful.
-            if failure.is_none() || bad.is_final || bad.rejection.name.is_some() {
-                failure = Some((server, bad.rejection));
-            }
-            if bad.is_final {
-                break;
-            }
-        }
-        // Not earlier, because the token may be from another listener's provider.
-        lacking_key.iter().for_each(|keys| keys.record_unknown_key(Instant::now()));
-        if let Some((server, rejection)) = failure {
-            server.log.log_failure(attempt, rejection.name.as_deref(), &rejection.reason);
-        }
-        Err(TokenRejection::Invalid)
-    }
-
-    fn verify_bearer(&self, rules: &TokenRules, token: &str) -> Result<Identity, BadToken> {
-        let finally = |rejection: Rejection| BadToken { is_final: true, ..BadToken::from(rejection) };
-        if token.len() > self.max_receive_bytes {
-            return Err(finally(Rejection::because("the token exceeds sasl.server.max.receive.size")));
-        }
-        let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
-        let checked = rules.check(token, &keys, wall_time());
-        if let (Err(BadToken { is_key_unknown: true, .. }), Some(keys)) = (&checked, &self.keys) {
-            keys.refetch();
-        }
-        let identity = checked?;
-        self.node_facts().names.check(&identity.name).map_err(finally)?;
-        Ok(identity)
     }
 
     /// Checks whether this listener would accept `auth`, by running the SASL exchange in memory.
@@ -307,14 +255,23 @@ impl SaslServer {
         self.keys.as_ref()?.failure(Instant::now())
     }
 
+    /// See [`SigningKeys::refresh`]. A failure counts towards the node's condition.
+    pub(super) fn refresh_keys(self: &Arc<Self>) -> BoxFuture<'static, bool> {
+        let (server, refreshed) = (self.clone(), self.keys.as_ref().map(SigningKeys::refresh));
+        Box::pin(async move {
+            let Some((keys, refreshed)) = server.keys.as_ref().zip(refreshed) else { return true };
+            let is_current = refreshed.await;
+            if !is_current {
+                keys.record_unknown_key(Instant::now());
+            }
+            is_current
+        })
+    }
+
     pub(super) fn step(&self, auth: ServerAuthenticator, message: &[u8]) -> ServerStep {
         let keys = self.keys.as_ref().and_then(SigningKeys::current).unwrap_or_default();
         let context = AuthContext { credentials: self.credentials(), keys: &keys, now: wall_time() };
         let step = auth.step(message, &self.verifier, context, &mut raftsman_env::random::rng());
-        if let (ServerStep::BadToken { is_key_unknown: true, .. }, Some(keys)) = (&step, &self.keys) {
-            keys.record_unknown_key(Instant::now());
-            keys.refetch();
-        }
         match step {
             ServerStep::Accepted(response, identity) => self.admit(response, identity),
             step => step,
@@ -339,6 +296,10 @@ impl SaslServer {
             identity.groups = UserGroups::UNKNOWN;
         }
         ServerStep::Accepted(response, identity)
+    }
+
+    pub(super) fn node_names(&self) -> &NodeNames {
+        &self.node_facts().names
     }
 
     fn node_facts(&self) -> &NodeFacts {

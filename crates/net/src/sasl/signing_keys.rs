@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_env::runtime::current_thread;
+use raftsman_env::runtime::{BoxFuture, current_thread};
 use raftsman_env::sync::Mutex;
 use raftsman_env::thread;
 use raftsman_env::time::{Instant, sleep, timeout};
@@ -13,9 +13,13 @@ use tokio::sync::{mpsc, watch};
 use crate::dial::{Provider, ProviderError};
 use crate::streak::Streak;
 
-/// The minimum time between two fetches of the signing keys, and the backoff after a failed fetch. The limit is needed
-/// because anyone can trigger a fetch by sending a token signed with an unknown key.
-pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(10);
+/// The minimum time between two fetches of the signing keys. The limit is needed because anyone can trigger a fetch by
+/// sending a token signed with an unknown key.
+pub(crate) const REFETCH_PAUSE: Duration = Duration::from_secs(3);
+/// The pause after a failed fetch.
+const FAILURE_BACKOFF: Duration = Duration::from_secs(10);
+/// How long a token waits for its key. Shorter than the timeouts of clients.
+const MAX_KEY_WAIT: Duration = Duration::from_secs(8);
 
 /// The OAuth provider's JWKS endpoint, which serves the keys for verifying tokens, and how to refresh them.
 #[derive(Debug, Clone)]
@@ -53,6 +57,8 @@ type SharedFailure = Arc<Mutex<Option<KeyFailure>>>;
 /// The current keys. Dropping this value stops the refresh thread.
 pub(super) struct SigningKeys {
     current: watch::Receiver<Option<Arc<KeySet>>>,
+    /// When the last finished fetch began.
+    last_fetch: watch::Receiver<Option<Instant>>,
     refetch: mpsc::Sender<()>,
     failure: SharedFailure,
     unknown_keys: Mutex<Option<Streak>>,
@@ -80,12 +86,13 @@ impl SigningKeys {
         let shared = failure.clone();
         let (publish, current) = watch::channel(first);
         let (refetch, wanted) = mpsc::channel(1);
+        let (finished, last_fetch) = watch::channel(None);
         let started = thread::Builder::new().name("jwks".to_owned()).spawn(move || match current_thread().build() {
-            Ok(runtime) => runtime.block_on(source.follow(&publish, &shared, wanted)),
+            Ok(runtime) => runtime.block_on(source.follow(&publish, &finished, &shared, wanted)),
             Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
         });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
-        Ok(SigningKeys { current, refetch, failure, unknown_keys: Mutex::default() })
+        Ok(SigningKeys { current, last_fetch, refetch, failure, unknown_keys: Mutex::default() })
     }
 
     pub fn failure(&self, now: Instant) -> Option<KeyFailure> {
@@ -102,10 +109,17 @@ impl SigningKeys {
         self.current.borrow().clone()
     }
 
-    /// Asks the refresh thread to fetch the keys again soon, without waiting for the result.
-    pub fn refetch(&self) {
+    /// Fetches the keys again, because a provider may sign with a new key as soon as it has published it. The future
+    /// tells whether the keys are now at least as new as this call. It does not wait while the provider is down.
+    pub fn refresh(&self) -> BoxFuture<'static, bool> {
+        let (requested, mut last_fetch, failure) = (Instant::now(), self.last_fetch.clone(), self.failure.clone());
         // A full channel means that a fetch is already requested.
         let _ = self.refetch.try_send(());
+        Box::pin(async move {
+            let is_up = || failure.lock().is_none();
+            let fetched = last_fetch.wait_for(|began| began.is_some_and(|began| began >= requested) || !is_up());
+            timeout(MAX_KEY_WAIT, fetched).await.is_ok_and(|fetched| fetched.is_ok()) && is_up()
+        })
     }
 }
 
@@ -118,13 +132,15 @@ impl KeySource {
     async fn follow(
         &self,
         publish: &watch::Sender<Option<Arc<KeySet>>>,
+        finished: &watch::Sender<Option<Instant>>,
         failure: &SharedFailure,
         mut wanted: mpsc::Receiver<()>,
     ) {
-        let pause = REFETCH_PAUSE.min(self.refresh);
         let mut wait = if publish.borrow().is_some() { self.refresh } else { Duration::ZERO };
         while timeout(wait, wanted.recv()).await != Ok(None) {
+            let began = Instant::now();
             let fetched = self.fetch().await;
+            let pause = if fetched.is_ok() { REFETCH_PAUSE } else { FAILURE_BACKOFF }.min(self.refresh);
             let since = failure.lock().as_ref().map_or_else(Instant::now, |earlier| earlier.since);
             let error = fetched.as_ref().err().map(ToString::to_string);
             *failure.lock() = error.map(|error| KeyFailure { error, is_pending: false, since, rejects_tokens: false });
@@ -144,6 +160,7 @@ impl KeySource {
                     Duration::ZERO
                 }
             };
+            finished.send_replace(Some(began));
             sleep(pause).await;
         }
     }
@@ -160,6 +177,7 @@ mod tests {
         let failure = KeyFailure { error: String::new(), is_pending: false, since, rejects_tokens: false };
         let keys = SigningKeys {
             current: watch::channel(None).1,
+            last_fetch: watch::channel(None).1,
             refetch: mpsc::channel(1).0,
             failure: Arc::new(Mutex::new(Some(failure))),
             unknown_keys: Mutex::default(),

@@ -235,12 +235,19 @@ fn an_unknown_key_is_fetched_but_not_for_each_token() {
 
     let rotated = Endpoint::start(&[(200, &old), (200, KEYS)], None);
     let listener = Listener::with_keys(rotated.provider());
-    assert!(listener.rejection(&auth).contains("invalid_token"));
-    super::eventually("the new key is known", || listener.authenticate(&auth).is_ok());
+    listener.authenticate(&auth).expect("the first token of the new key waits for it");
+
+    let listener = Listener::with_keys(Endpoint::start(&[(200, &old), (503, "")], None).provider());
+    let error = listener.authenticate(&auth).err().unwrap();
+    assert_ne!(error.kind(), io::ErrorKind::PermissionDenied, "{error}");
 
     let (unchanged, began) = (Endpoint::start(&[(200, &old)], None), Instant::now());
     let listener = Listener::with_keys(unchanged.provider());
-    (0..50).for_each(|_| drop(listener.rejection(&auth)));
+    let servers = [listener.server.clone()];
+    let checks = (0..50).map(|_| SaslServer::check_token(&servers, TOKENS.lines().next().unwrap(), "http", None));
+    let outcomes = listener.runtime.block_on(futures::future::join_all(checks));
+    assert!(outcomes.into_iter().all(|outcome| outcome.err() == Some(crate::TokenRejection::Invalid)));
+    assert!(listener.rejection(&auth).contains("invalid_token"));
     let fetches = unchanged.requests.lock().len() as u64;
     assert!(fetches <= 2 + began.elapsed().as_secs() / REFETCH_PAUSE.as_secs(), "{fetches}");
 }

@@ -100,6 +100,8 @@ pub const ENTRIES: &[Entry] = &[
     Entry::of::<delete_topics::DeleteTopicsResponse>(),
     Entry::of::<describe_acls::DescribeAclsRequest>(),
     Entry::of::<describe_acls::DescribeAclsResponse>(),
+    Entry::of::<describe_caller::DescribeCallerRequest>(),
+    Entry::of::<describe_caller::DescribeCallerResponse>(),
     Entry::of::<describe_client_quotas::DescribeClientQuotasRequest>(),
     Entry::of::<describe_client_quotas::DescribeClientQuotasResponse>(),
     Entry::of::<describe_clients::DescribeClientsRequest>(),

@@ -38,15 +38,6 @@ impl TokenRequest {
     pub fn encode_form(fields: &[(&str, &str)]) -> String {
         form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
     }
-
-    /// The error code in a provider's error response, such as `invalid_client`. The rest of it is left out,
-    /// because some providers quote the request.
-    pub fn error_in(response: &[u8]) -> Option<String> {
-        let response: Value = serde_json::from_slice(response).ok()?;
-        let is_code =
-            |code: &&str| code.len() <= 64 && code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-        response["error"].as_str().filter(is_code).map(str::to_owned)
-    }
 }
 
 /// A client's token. What it says about itself is not checked.
@@ -83,6 +74,11 @@ impl AccessToken {
             expires: jwt.and_then(|jwt| jwt.time("exp")).unwrap_or(told),
         })
     }
+}
+
+/// What a token says about itself, for messages. `None` if it is not a JWT.
+pub fn unverified_claims(token: &str) -> Option<Map<String, Value>> {
+    Jwt::read(token).map(|jwt| jwt.claims)
 }
 
 /// The claims of tokens without a signature, which a client makes for itself. For tests.

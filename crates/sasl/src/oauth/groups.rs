@@ -14,6 +14,10 @@ const MAX_GROUPS_BYTES: usize = 28_000;
 pub struct GroupsClaim {
     /// A claim's name, followed by the names of nested fields.
     path: Vec<String>,
+    /// Separates the names in a claim that is one string.
+    delimiter: Option<String>,
+    /// Whether a user may be in any group if the claim is missing. A client can often cause that by omitting a scope.
+    pub is_unknown_if_missing: bool,
 }
 
 impl GroupsClaim {
@@ -25,15 +29,35 @@ impl GroupsClaim {
         if path.iter().any(|name| name.is_empty() || name.contains(['$', '[', ']', '*', '"', '\'', ','])) {
             return Err("one claim name, or a path of names such as $.realm_access.roles");
         }
-        Ok(GroupsClaim { path: path.into_iter().map(str::to_owned).collect() })
+        let path = path.into_iter().map(str::to_owned).collect();
+        Ok(GroupsClaim { path, delimiter: None, is_unknown_if_missing: false })
+    }
+
+    /// The word `space` stands for a blank, which a properties file would drop.
+    #[must_use]
+    pub fn with_delimiter(self, delimiter: Option<&str>) -> GroupsClaim {
+        let delimiter = delimiter.filter(|text| !text.is_empty());
+        let delimiter = delimiter.map(|text| if text.eq_ignore_ascii_case("space") { " " } else { text }.to_owned());
+        GroupsClaim { delimiter, ..self }
+    }
+
+    /// Whether the claims list the groups themselves, even as an empty list.
+    pub(super) fn is_in(&self, claims: &Map<String, Value>) -> bool {
+        self.find(claims).is_ok_and(|found| found.is_some_and(|value| !value.is_null()))
     }
 
     pub(super) fn read(&self, claims: &Map<String, Value>) -> Result<UserGroups, String> {
-        let values = match self.find(claims)? {
+        let split: Vec<Value>;
+        let values = match (self.find(claims)?, &self.delimiter) {
+            (None | Some(Value::Null), _) if self.is_unknown_if_missing => return Ok(UserGroups::UNKNOWN),
             // Providers omit the claim for a user without groups.
-            None | Some(Value::Null) => return Ok(UserGroups::NONE),
-            Some(Value::Array(values)) => values.as_slice(),
-            Some(value) => std::slice::from_ref(value),
+            (None | Some(Value::Null), _) => return Ok(UserGroups::NONE),
+            (Some(Value::Array(values)), _) => values.as_slice(),
+            (Some(Value::String(text)), Some(delimiter)) => {
+                split = text.split(delimiter).map(str::trim).filter(|name| !name.is_empty()).map(Value::from).collect();
+                &split
+            }
+            (Some(value), _) => std::slice::from_ref(value),
         };
         let name = |value: &Value| value.as_str().filter(|name| !name.contains(char::is_control)).map(str::to_owned);
         let names: Vec<String> = values.iter().map(name).collect::<Option<_>>().ok_or_else(|| self.malformed())?;

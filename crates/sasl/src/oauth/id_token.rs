@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use base64::Engine;
-use raftsman_types::WallTime;
+use raftsman_types::{UserGroups, WallTime};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use subtle::ConstantTimeEq;
 
 use super::groups::GroupsClaim;
@@ -66,24 +66,94 @@ pub struct IdToken {
     pub claim_names: Vec<String>,
 }
 
+/// An ID token whose signature and purpose are checked.
+pub struct VerifiedIdToken<'a> {
+    rules: &'a IdTokenRules,
+    jwt: Jwt<'a>,
+    /// Whether the token lacks the groups, and UserInfo has failed.
+    lacks_user_info: bool,
+}
+
+impl VerifiedIdToken<'_> {
+    /// Whether the user's name or groups have to come from UserInfo (OpenID Connect Core 5.4).
+    pub fn is_thin(&self) -> bool {
+        self.jwt.text(&self.rules.user_claim).is_none() || self.lacks_groups()
+    }
+
+    fn lacks_groups(&self) -> bool {
+        self.rules.groups_claim.as_ref().is_some_and(|claim| !claim.is_in(&self.jwt.claims))
+    }
+
+    /// Adds the claims that the token lacks.
+    ///
+    /// # Errors
+    /// The response is not about this user (section 5.3.2).
+    pub fn add_user_info(&mut self, response: &[u8]) -> Result<(), &'static str> {
+        let info: Map<String, Value> = serde_json::from_slice(response).map_err(|_| "its response is not JSON")?;
+        if info.get("sub") != self.jwt.claims.get("sub") {
+            return Err("its claim sub is not that of the ID token");
+        }
+        add_missing(&mut self.jwt.claims, info);
+        Ok(())
+    }
+
+    /// Records that UserInfo has failed. Groups that the token lacks are then unknown.
+    pub fn do_without_user_info(&mut self) {
+        self.lacks_user_info = self.lacks_groups();
+    }
+
+    /// # Errors
+    /// The token has expired, or its user or groups are not acceptable.
+    pub fn identify(&self, now: WallTime) -> Result<IdToken, Rejection> {
+        let VerifiedIdToken { rules, jwt, .. } = self;
+        let mut identity = rules.general().check_claims(jwt, now).map_err(|bad| bad.rejection)?;
+        user_name::check_claim(jwt, &rules.user_claim).map_err(|why| Rejection::because(why).of(&identity.name))?;
+        rules.node_names.check(&identity.name)?;
+        if self.lacks_user_info {
+            identity.groups = UserGroups::UNKNOWN;
+        }
+        Ok(IdToken { identity, claim_names: jwt.claims.keys().cloned().collect() })
+    }
+}
+
+/// Also completes nested objects, because the groups claim may be a path.
+fn add_missing(claims: &mut Map<String, Value>, more: Map<String, Value>) {
+    for (name, added) in more {
+        match (claims.entry(name).or_insert(Value::Null), added) {
+            (Value::Object(fields), Value::Object(added)) => add_missing(fields, added),
+            (missing @ Value::Null, added) => *missing = added,
+            _ => {}
+        }
+    }
+}
+
 impl IdTokenRules {
     /// # Errors
-    /// The token is not valid for the login with this nonce.
-    pub fn check(&self, token: &str, nonce: &str, keys: &KeySet, now: WallTime) -> Result<IdToken, Rejection> {
-        let general = TokenRules {
+    /// The provider has not issued this token for the login with this nonce.
+    pub fn verify<'a>(
+        &'a self,
+        token: &'a str,
+        nonce: &str,
+        keys: &KeySet,
+        now: WallTime,
+    ) -> Result<VerifiedIdToken<'a>, Rejection> {
+        let jwt = Jwt::read(token).ok_or_else(|| Rejection::because("the ID token is encrypted, or is not a JWT"))?;
+        self.general().check_origin(&jwt, keys).map_err(|bad| bad.rejection)?;
+        self.check_purpose(&jwt, nonce, now).map_err(|why| match jwt.text(&self.user_claim) {
+            Some(name) => Rejection::because(why).of(name),
+            None => Rejection::because(why),
+        })?;
+        Ok(VerifiedIdToken { rules: self, jwt, lacks_user_info: false })
+    }
+
+    fn general(&self) -> TokenRules {
+        TokenRules {
             // `check_purpose` is stricter about both.
             trust: Trust::Signed { issuer: None, audiences: Vec::new() },
             subject_claim: self.user_claim.clone(),
             groups_claim: self.groups_claim.clone(),
             clock_skew: self.clock_skew,
-        };
-        let jwt = Jwt::read(token).ok_or_else(|| Rejection::because("the ID token is encrypted, or is not a JWT"))?;
-        let identity = general.check(token, keys, now).map_err(|bad| bad.rejection)?;
-        let checked =
-            self.check_purpose(&jwt, nonce, now).and_then(|()| user_name::check_claim(&jwt, &self.user_claim));
-        checked.map_err(|why| Rejection::because(why).of(&identity.name))?;
-        self.node_names.check(&identity.name)?;
-        Ok(IdToken { identity, claim_names: jwt.claims.keys().cloned().collect() })
+        }
     }
 
     fn check_purpose(&self, jwt: &Jwt<'_>, nonce: &str, now: WallTime) -> Result<(), String> {
@@ -92,8 +162,10 @@ impl IdTokenRules {
         let skew = i64::try_from(self.clock_skew.as_millis()).unwrap_or(i64::MAX);
         Err(if claim("iss") != issuer {
             format!("the ID token's issuer is {}, not {issuer:?}", claim("iss"))
-        } else if !jwt.texts("aud").eq([client_id.as_str()]) {
-            format!("the ID token's audience is {}, but must be only the client {client_id:?}", claim("aud"))
+        } else if jwt.texts("aud").all(|audience| audience != client_id) {
+            format!("the ID token's audience is {}, not the client {client_id:?}", claim("aud"))
+        } else if claim("azp").is_null() && jwt.texts("aud").any(|audience| audience != client_id) {
+            format!("the ID token has the audiences {}, and no claim azp that names its client", claim("aud"))
         } else if !claim("azp").is_null() && claim("azp") != client_id {
             format!("the ID token was issued to the client {} (azp), not to {client_id:?}", claim("azp"))
         } else if claim("nonce") != nonce {

@@ -5,6 +5,7 @@
 
 mod access_token;
 mod discovery;
+mod error_response;
 mod groups;
 mod id_token;
 mod jwt;
@@ -13,10 +14,11 @@ mod message;
 mod rules;
 mod user_name;
 
-pub use access_token::{AccessToken, TokenRequest, UnsecuredClaims};
+pub use access_token::{AccessToken, TokenRequest, UnsecuredClaims, unverified_claims};
 pub use discovery::Discovery;
+pub use error_response::ErrorResponse;
 pub use groups::GroupsClaim;
-pub use id_token::{FlowSecret, IdToken, IdTokenRules};
+pub use id_token::{FlowSecret, IdToken, IdTokenRules, VerifiedIdToken};
 pub use key_set::KeySet;
 pub use message::Extensions;
 pub(crate) use message::{message, read_message};

@@ -36,6 +36,7 @@ pub enum Trust {
 
 pub struct BadToken {
     pub rejection: Rejection,
+    /// Whether newer keys of the provider might change the result.
     pub is_key_unknown: bool,
     /// Whether the token has the expected signature, issuer and audience, so that no other rules should be tried.
     pub is_final: bool,
@@ -56,20 +57,36 @@ impl TokenRules {
     /// The reasons quote claims only after the signature has been checked.
     pub fn check(&self, token: &str, keys: &KeySet, now: WallTime) -> Result<Identity, BadToken> {
         let jwt = Jwt::read(token).ok_or_else(|| invalid("the token is not a JWT"))?;
+        self.check_origin(&jwt, keys)?;
+        self.check_claims(&jwt, now)
+    }
+
+    pub fn expects_issuer(&self) -> bool {
+        matches!(self.trust, Trust::Signed { issuer: Some(_), .. })
+    }
+
+    pub(super) fn check_origin(&self, jwt: &Jwt<'_>, keys: &KeySet) -> Result<(), BadToken> {
         if jwt.header.contains_key("crit") {
             return Err(invalid("the token has critical extensions"));
         }
         let algorithm = jwt.header.get("alg").and_then(|name| name.as_str()).unwrap_or_default();
         match self.trust {
-            Trust::Signed { .. } => check_signature(&jwt, algorithm, keys)?,
-            Trust::Unsecured { .. } if algorithm == "none" && jwt.signature.is_empty() => {}
-            Trust::Unsecured { .. } => return Err(invalid("the token is signed, but the listener has no JWKS")),
+            // No key helps a token for another issuer or audience, so it must not wait for this provider.
+            Trust::Signed { .. } => check_signature(jwt, algorithm, keys).map_err(|bad| BadToken {
+                is_key_unknown: bad.is_key_unknown && self.check_purpose(jwt).is_ok(),
+                ..bad
+            }),
+            Trust::Unsecured { .. } if algorithm == "none" && jwt.signature.is_empty() => Ok(()),
+            Trust::Unsecured { .. } => Err(invalid("the token is signed, but the listener has no JWKS")),
         }
+    }
+
+    pub(super) fn check_claims(&self, jwt: &Jwt<'_>, now: WallTime) -> Result<Identity, BadToken> {
         let claim = &self.subject_claim;
         let name =
             jwt.text(claim).ok_or_else(|| invalid(format!("the token has no user name in its claim {claim}")))?;
-        self.check_purpose(&jwt).map_err(|bad| BadToken { rejection: bad.rejection.of(name), ..bad })?;
-        self.identify(&jwt, name, now).map_err(|bad| BadToken {
+        self.check_purpose(jwt).map_err(|bad| BadToken { rejection: bad.rejection.of(name), ..bad })?;
+        self.identify(jwt, name, now).map_err(|bad| BadToken {
             rejection: bad.rejection.of(name),
             is_final: true,
             ..bad

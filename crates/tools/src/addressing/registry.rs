@@ -10,6 +10,7 @@ use raftsman_settings::node;
 use super::{Origin, Target};
 use crate::failure::Failure;
 use crate::kafka::{Properties, read_values};
+use crate::saved_credentials::CREDENTIALS_FILE;
 use crate::schema_registry::{RegistryClient, URL, inherit_sasl_credentials};
 
 impl Target {
@@ -21,10 +22,14 @@ impl Target {
         single: &[(String, String)],
         client: Option<&Client>,
     ) -> Result<Option<RegistryClient>, Failure> {
-        let is_named = url.is_some() || single.iter().any(|(key, _)| key == URL);
+        let named = url.or_else(|| single.iter().rev().find(|(key, _)| key == URL).map(|(_, url)| url.as_str()));
+        let mut file = self.connection.command_config.as_deref();
         // The credentials of a profile are not meant for another registry.
-        let skips_profile = is_named && self.origin == Origin::SelectedProfile && self.connection.is_profile;
-        let file = self.connection.command_config.as_deref().filter(|_| !skips_profile);
+        if let Some(urls) = named.filter(|_| self.origin == Origin::SelectedProfile && self.connection.is_profile)
+            && !is_login_for(&Properties::new(read_values(file, &[])?), urls)
+        {
+            file = None;
+        }
         let mut properties = Properties::new(read_values(file, single)?);
         properties.set(URL, url);
         if let Some(url) = &self.registry_variable {
@@ -50,6 +55,21 @@ impl Target {
             }
         })
     }
+}
+
+/// Whether the profile has a login, and names the hosts of all `urls` as those of its brokers or its registry.
+fn is_login_for(profile: &Properties, urls: &str) -> bool {
+    let own = Vec::from_iter(["bootstrap.servers", URL].iter().filter_map(|key| profile.get(key)).flat_map(hosts_in));
+    profile.get(CREDENTIALS_FILE).is_some() && hosts_in(urls).all(|host| own.contains(&host))
+}
+
+fn hosts_in(list: &str) -> impl Iterator<Item = String> {
+    list.split(',').map(|entry| {
+        let rest = entry.split_once("://").map_or(entry, |(_, rest)| rest);
+        let authority = rest.trim().split(['/', '\\', '?', '#']).next().unwrap_or_default();
+        let has_port = |(_, port): &(&str, &str)| port.parse::<u16>().is_ok();
+        authority.rsplit_once(':').filter(has_port).map_or(authority, |(host, _)| host).to_ascii_lowercase()
+    })
 }
 
 async fn discover(client: &Client, mut properties: Properties) -> Result<Option<RegistryClient>, Failure> {
@@ -103,6 +123,21 @@ fn url_of(listener: &str, broker_host: &str, has_tls: bool) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_token_of_a_login_goes_only_to_the_hosts_of_its_profile() {
+        let profile = [("bootstrap.servers", "a:9092,b:9092"), (URL, "https://schemas/"), (CREDENTIALS_FILE, "f")];
+        for (urls, expected) in [
+            ("https://B:8081/", true),
+            ("https://schemas:443,https://a", true),
+            ("https://a:8081,https://other", false),
+            ("https://a:8081@other/", false),
+            ("https://a.other", false),
+        ] {
+            assert_eq!(is_login_for(&Properties::of(&profile), urls), expected, "{urls}");
+        }
+        assert!(!is_login_for(&Properties::of(&profile[..2]), "https://a"));
+    }
 
     #[test]
     fn a_listener_is_reached_at_its_brokers_host() {

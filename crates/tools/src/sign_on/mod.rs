@@ -1,7 +1,9 @@
 //! `raftsman login` and `logout`: a person's OAuth tokens for a profile.
 //!
-//! `device_flow` gets the first tokens. [`crate::saved_credentials`] stores and renews them.
+//! `device_flow` gets the first tokens, and `acceptance` tries them on the cluster.
+//! [`crate::saved_credentials`] stores and renews them.
 
+mod acceptance;
 mod device_flow;
 
 use std::path::{Path, PathBuf};
@@ -9,6 +11,7 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use self::acceptance::Acceptance;
 use crate::addressing::profiles::Profiles;
 use crate::failure::Failure;
 use crate::kafka::{Properties, block_on, read_values, variable};
@@ -30,20 +33,24 @@ pub struct LogInArguments {
     /// ID of a public client that may use the device flow.
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
-    /// Scopes to request [default: openid, and offline_access if the provider has it].
+    /// Scopes to request [default: openid, and those of offline_access, groups, profile and email that the provider
+    /// offers].
     #[arg(long, value_name = "SCOPES")]
     scope: Option<String>,
+    /// API for which the token is requested, for providers such as Auth0.
+    #[arg(long, value_name = "NAME")]
+    audience: Option<String>,
     /// PEM file with the provider's CA certificates [default: the system's truststore].
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Outbound proxy for requests to the provider, or none.
+    /// Outbound proxy for requests to the provider, or none [default: $HTTPS_PROXY].
     #[arg(long, value_name = "URL")]
     proxy: Option<String>,
     /// Send the token to the brokers without TLS.
     #[arg(long)]
     plaintext: bool,
     /// Print a current access token for another client, instead of logging in.
-    #[arg(long, conflicts_with_all = ["issuer", "client_id", "scope", "ca_file", "proxy", "plaintext"])]
+    #[arg(long, conflicts_with_all = ["issuer", "client_id", "scope", "audience", "ca_file", "proxy", "plaintext"])]
     print_token: bool,
 }
 
@@ -84,23 +91,32 @@ pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
     }
     let protocol = arguments.protocol(&name, &Properties::new(read_values(Some(&path), &[])?))?;
     let provider = arguments.provider(file.read()?.map(|saved| saved.provider))?;
-    block_on(async {
-        let tokens = device_flow::run(&provider).await?;
-        let _lock = file.lock().await?;
-        file.write(&SavedCredentials { provider, tokens: Some(tokens) })
-    })?;
     let location = file.0.display().to_string();
-    profiles.amend(
-        &name,
-        &[("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (CREDENTIALS_FILE, &location)],
-    )?;
+    let amendments =
+        [("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (CREDENTIALS_FILE, &location)];
+    let user = block_on(async {
+        let tokens = device_flow::run(&provider).await?;
+        let user = match acceptance::check(&path, &amendments, tokens.access_token()).await {
+            Acceptance::Accepted(user) => Ok(user),
+            Acceptance::Rejected(why) => return Err(Failure::Message(why)),
+            // The token may be fine, and another login would need the browser again.
+            Acceptance::Unknown(why) => Err(why),
+        };
+        let _lock = file.lock().await?;
+        file.write(&SavedCredentials { provider, tokens: Some(tokens) }).map(|()| user)
+    })?;
+    profiles.amend(&name, &amendments)?;
     if profiles.selected()?.is_none() {
         profiles.select(Some(&name))?;
     }
+    let user = user.map_err(|why| {
+        Failure::Message(format!("the login is saved, but it is unknown whether the cluster accepts its token: {why}"))
+    })?;
     match profiles.selected()?.as_ref() == Some(&name) {
         true => say!("Logged in. Commands use {name} by default."),
         false => say!("Logged in. Add --profile {name} to commands, or run `raftsman profile use {name}`."),
     }
+    user.iter().for_each(|line| say!("{line}"));
     Ok(ExitCode::SUCCESS)
 }
 
@@ -138,8 +154,9 @@ impl LogInArguments {
             issuer: issuer.unwrap_or(saved.issuer),
             client_id: text(&self.client_id).unwrap_or(saved.client_id),
             scope: text(&self.scope).or(saved.scope),
+            audience: text(&self.audience).or(saved.audience).filter(|audience| !audience.is_empty()),
             ca_file: self.ca_file.as_deref().map(absolute).transpose()?.or(saved.ca_file),
-            proxy: text(&self.proxy).or(saved.proxy).filter(|proxy| proxy != "none"),
+            proxy: text(&self.proxy).or(saved.proxy),
         };
         if options.issuer.is_empty() || options.client_id.is_empty() {
             return Err(Failure::Usage("the first login needs --issuer URL and --client-id ID".to_owned()));

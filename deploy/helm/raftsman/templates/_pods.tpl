@@ -40,6 +40,7 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
   {{- with $values.caSecret }}{{ $_ := set $secrets (print $listener "-ca") . }}{{ end }}
 {{- end }}
 {{- with and .Values.external.enabled .Values.external.tlsSecret }}{{ $_ := set $secrets "external-tls" . }}{{ end }}
+{{- with (.Values.oauth).caSecret }}{{ $_ := set $secrets "oauth-ca" . }}{{ end }}
 {{- with (.Values.console.oidc).existingSecret }}{{ $_ := set $secrets "console-oidc" . }}{{ end }}
 {{- with (.Values.console.oidc).caSecret }}{{ $_ := set $secrets "console-oidc-ca" . }}{{ end }}
 {{- toJson $secrets }}

@@ -59,6 +59,9 @@ console.oidc.client.secret: ${dir:/etc/secrets/console-oidc:client-secret}
 {{- if .caSecret }}
 console.oidc.ca.location: /etc/secrets/console-oidc-ca/ca.crt
 {{- end }}
+{{- with .scopes }}
+console.oidc.scopes: {{ join "," . | quote }}
+{{- end }}
 {{- with .userClaim }}
 console.oidc.user.claim.name: {{ quote . }}
 {{- end }}
@@ -96,6 +99,9 @@ listener.name.{{ $listener }}.ssl.truststore.location: /etc/secrets/{{ $listener
 {{- else if eq $values.authentication "oauth" }}
 {{- $hasOauth = true }}
 listener.name.{{ $listener }}.sasl.enabled.mechanisms: OAUTHBEARER
+{{- if ($.Values.oauth).caSecret }}
+listener.name.{{ $listener }}.oauthbearer.sasl.jaas.config: org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ssl.truststore.location="/etc/secrets/oauth-ca/ca.crt";
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if $hasOauth }}

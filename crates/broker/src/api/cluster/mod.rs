@@ -1,5 +1,6 @@
 pub(super) mod api_versions;
 mod conditions;
+pub(super) mod describe_caller;
 pub(super) mod describe_clients;
 pub(super) mod describe_cluster;
 pub(super) mod describe_integrity;

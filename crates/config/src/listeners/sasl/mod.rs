@@ -18,7 +18,7 @@ use raftsman_settings::node;
 
 pub use self::client::client_credentials;
 use self::modules::ModuleOptions;
-use self::values::ListenerValues;
+use self::values::{CredentialValues, ListenerValues};
 use crate::input::{ConfigError, Settings};
 
 /// Log filters refer to this name.
@@ -75,6 +75,7 @@ pub(crate) fn sasl_settings(
         own: own.cloned(),
         token_rules: None,
         token_keys: None,
+        shares_tokens_with_http: false,
         max_receive_bytes: max_receive_bytes.unwrap_or(SaslSettings::MAX_RECEIVE_BYTES),
         failure_delay: Duration::from_millis(failure_delay),
     };
@@ -182,6 +183,8 @@ fn offer(
                     "listener {listener} accepts unsecured OAuth tokens: any client can authenticate as any user"
                 );
             }
+            let is_shared = values.flag(node::SASL_OAUTHBEARER_HTTP_ENABLE);
+            sasl.shares_tokens_with_http = is_shared.map_err(|why| of_listener(listener, &why))?;
             (sasl.token_rules, sasl.token_keys) = (Some(rules), keys);
         }
     }

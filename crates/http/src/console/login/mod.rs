@@ -73,7 +73,7 @@ impl Logins {
     ///
     /// # Errors
     /// The response for a request without a user.
-    pub fn identify(
+    pub async fn identify(
         &self,
         caller: &Caller,
         headers: &HeaderMap,
@@ -91,7 +91,7 @@ impl Logins {
                 return Ok((user, Some(HasSession(claims))));
             }
         }
-        Err(Box::new(match self.bearer_tokens.identify(caller, headers, image) {
+        Err(Box::new(match self.bearer_tokens.identify(caller, headers, image).await {
             Some(Ok((user, _))) => return Ok((user, None)),
             Some(Err((StatusCode::UNAUTHORIZED, why))) => self.demand(headers, Some(why)),
             Some(Err((status, why))) => Failure::new(status, why).into_response(),
@@ -207,6 +207,7 @@ pub(crate) async fn identity(Extension(caller): Extension<Caller>, session: Opti
     Json(json!({
         "principal": caller.principal.to_string(),
         "groups": caller.groups.names(),
+        "hasUnknownGroups": caller.groups.is_unknown(),
         "claims": claims.as_ref().map(|claims| &claims.claim_names),
     }))
 }

@@ -8,10 +8,12 @@ use raftsman_types::WallTime;
 pub(super) const LIFETIME_SECONDS: u64 = 600;
 /// The cookie has to stay below the browsers' limit of 4 KiB.
 const MAX_RETURN_BYTES: usize = 2000;
+/// Not a character of base64.
+const SECOND_ATTEMPT: char = '~';
 
 #[derive(Debug)]
 pub(super) struct PendingLogin {
-    /// `RANDOM.TIME.RETURN`. The state is derived from the whole text, so no part can be changed later.
+    /// `RANDOM.TIME.RETURN`, with a prefix in a second attempt. The state is derived from the whole text, so no part can be changed later.
     pub cookie: String,
     pub return_to: String,
 }
@@ -27,6 +29,15 @@ impl PendingLogin {
         check_return(&return_to)?;
         let [random, address] = [&random, return_to.as_bytes()].map(|bytes| BASE64_URL_SAFE_NO_PAD.encode(bytes));
         Ok(PendingLogin { cookie: format!("{random}.{}.{address}", now.0), return_to })
+    }
+
+    /// Whether the provider has rejected the optional scopes of this login.
+    pub fn is_second_attempt(&self) -> bool {
+        self.cookie.starts_with(SECOND_ATTEMPT)
+    }
+
+    pub fn into_second_attempt(self) -> PendingLogin {
+        PendingLogin { cookie: format!("{SECOND_ATTEMPT}{}", self.cookie), ..self }
     }
 
     pub fn resume(cookie: Option<&str>, state: &str, now: WallTime) -> Result<PendingLogin, &'static str> {

@@ -18,10 +18,10 @@ use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::{Attempt, AuthenticationLog, OidcError};
-use raftsman_sasl::{Discovery, IdToken, Identity, Rejection, TokenRequest};
+use raftsman_sasl::{Discovery, ErrorResponse, IdToken, Identity, Rejection, TokenRequest, VerifiedIdToken};
 use raftsman_types::Caller;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::pending::{LIFETIME_SECONDS, PendingLogin};
@@ -58,6 +58,14 @@ struct Redirect {
     code: Option<String>,
     iss: Option<String>,
     error: Option<String>,
+    error_description: Option<String>,
+}
+
+/// The response of the token endpoint.
+#[derive(Deserialize)]
+struct Tokens {
+    id_token: String,
+    access_token: Option<String>,
 }
 
 /// Why a login has failed, for the user and for the audit log.
@@ -131,16 +139,33 @@ impl RelyingParty {
         Ok(discovery)
     }
 
+    /// Dex and others list a user's groups only with this scope. A provider may offer it and still deny it to a client.
+    fn adds_groups_scope(&self, discovery: &Discovery, pending: &PendingLogin) -> bool {
+        self.config.rules.groups_claim.is_some()
+            && !pending.is_second_attempt()
+            && !self.config.scopes.split(' ').any(|scope| scope == "groups")
+            && discovery.supports("scopes_supported", "groups") == Some(true)
+    }
+
+    /// The response that sends the page to the provider.
+    async fn redirect(&self, caller: &Caller, pending: &PendingLogin) -> Result<Response, Failure> {
+        let url = self.authorization_url(pending).await.map_err(|error| self.report(caller, error))?;
+        Ok(([(SET_COOKIE, self.cookie(&pending.cookie, LIFETIME_SECONDS))], Json(json!({ "url": url })))
+            .into_response())
+    }
+
     async fn authorization_url(&self, pending: &PendingLogin) -> Result<String, LoginError> {
         let discovery = self.discover().await?;
         let url = discovery.endpoint("authorization_endpoint").and_then(|url| self.config.provider.check_url(url));
         let mut url = url.map_err(unavailable)?;
         let secret = pending.secret();
+        let scopes = &self.config.scopes;
+        let scopes = if self.adds_groups_scope(&discovery, pending) { &format!("{scopes} groups") } else { scopes };
         url.query_pairs_mut().extend_pairs([
             ("response_type", "code"),
             ("client_id", &self.config.rules.client_id),
             ("redirect_uri", &self.config.url),
-            ("scope", &self.config.scopes),
+            ("scope", scopes),
             ("state", &secret.state()),
             ("nonce", &secret.nonce()),
             ("code_challenge", &secret.challenge()),
@@ -156,19 +181,39 @@ impl RelyingParty {
             return Err(rejected(format!("the redirect does not come from the issuer {:?}", rules.issuer)));
         }
         if let Some(error) = &redirect.error {
-            return Err(rejected(format!("the identity provider has rejected the login: {error:.64}")));
+            let cause = ErrorResponse::new(Some(error), redirect.error_description.as_deref());
+            return Err(rejected(format!("the identity provider has rejected the login{cause}")));
         }
         let code = redirect.code.as_deref().ok_or_else(|| rejected("the provider's redirect has no code"))?;
         let _turn = self.take_turn()?;
-        let token = self.redeem(&discovery, code, &pending.secret().verifier()).await?;
+        let tokens = self.redeem(&discovery, code, &pending.secret().verifier()).await?;
         // Logins are rare, so no cache has to follow the rotation of keys.
         let keys = self.config.provider.fetch_keys(&discovery).await?;
-        let checked = rules.check(&token, &pending.secret().nonce(), &keys, system_time().into());
-        checked.map_err(|rejection| LoginError(StatusCode::UNAUTHORIZED, rejection))
+        let invalid = |rejection| LoginError(StatusCode::UNAUTHORIZED, rejection);
+        let token = rules.verify(&tokens.id_token, &pending.secret().nonce(), &keys, system_time().into());
+        let mut token = token.map_err(invalid)?;
+        if let Some(url) = discovery.endpoint("userinfo_endpoint").ok().filter(|_| token.is_thin())
+            && let Err(why) = self.add_user_info(&mut token, url, tokens.access_token.as_deref()).await
+        {
+            tracing::warn!("the ID token of a login lacks the user's name or groups, and UserInfo has failed: {why}");
+            token.do_without_user_info();
+        }
+        token.identify(system_time().into()).map_err(invalid)
+    }
+
+    async fn add_user_info(
+        &self,
+        token: &mut VerifiedIdToken<'_>,
+        url: &str,
+        access_token: Option<&str>,
+    ) -> Result<(), String> {
+        let access_token = access_token.ok_or("the provider has sent no access token")?;
+        let response = self.config.provider.user_info(url, access_token).await.map_err(|error| error.text)?;
+        Ok(token.add_user_info(&response)?)
     }
 
     /// Exchanges a code for an ID token. The provider accepts each code once.
-    async fn redeem(&self, discovery: &Discovery, code: &str, verifier: &str) -> Result<String, OidcError> {
+    async fn redeem(&self, discovery: &Discovery, code: &str, verifier: &str) -> Result<Tokens, OidcError> {
         let SingleSignOn { provider, rules, client_secret, url, .. } = &self.config;
         let mut form = vec![
             ("grant_type", "authorization_code"),
@@ -184,9 +229,9 @@ impl RelyingParty {
                 Some(TokenRequest::new(&rules.client_id, client_secret, None, true).authorization)
             };
         let response = provider.post(discovery.endpoint("token_endpoint")?, authorization.as_deref(), &form).await?;
-        let token =
-            serde_json::from_slice::<Value>(&response).ok().and_then(|it| it["id_token"].as_str().map(str::to_owned));
-        Ok(token.ok_or_else(|| "the response of its token endpoint has no id_token".to_owned())?)
+        // The parser's message could quote a token.
+        Ok(serde_json::from_slice(&response)
+            .map_err(|_| "the response of its token endpoint has no id_token".to_owned())?)
     }
 
     /// Checks that no group's DENY would be missed. An ACL can be added at any time, so sessions need this check too.
@@ -243,8 +288,7 @@ pub(crate) async fn start(
     let pending = PendingLogin::begin(random(), return_to, system_time().into());
     let pending =
         pending.map_err(|why| party.report(&caller, LoginError(StatusCode::BAD_REQUEST, Rejection::because(why))))?;
-    let url = party.authorization_url(&pending).await.map_err(|error| party.report(&caller, error))?;
-    Ok(([(SET_COOKIE, party.cookie(&pending.cookie, LIFETIME_SECONDS))], Json(json!({ "url": url }))).into_response())
+    party.redirect(&caller, &pending).await
 }
 
 pub(crate) async fn finish(
@@ -260,6 +304,11 @@ pub(crate) async fn finish(
     // A wrong state keeps the cookie, so that a link from another site cannot cancel a login.
     let pending = PendingLogin::resume(cookie, &redirect.state, system_time().into());
     let pending = pending.map_err(|why| party.report(&caller, rejected(why)))?;
+    if redirect.error.as_deref() == Some("invalid_scope")
+        && party.discover().await.is_ok_and(|discovery| party.adds_groups_scope(&discovery, &pending))
+    {
+        return party.redirect(&caller, &pending.into_second_attempt()).await;
+    }
     let used_up = (SET_COOKIE, party.cookie("", 0));
     let claims = match party.authenticate(&pending, &redirect).await.and_then(|claims| admit(&console, party, claims)) {
         Ok(claims) => claims,

@@ -58,10 +58,11 @@ export function showLogin(main, demand) {
 
 /** Shows the names by which ACLs match the user. */
 async function showIdentity() {
-  /** @param {{ principal: string, groups: string[], claims?: string[] }} identity */
-  const describe = ({ principal, groups, claims }) => [
+  /** @param {{ principal: string, groups: string[], hasUnknownGroups: boolean, claims?: string[] }} identity */
+  const describe = ({ principal, groups, hasUnknownGroups, claims }) => [
     h('p.mono', {}, principal),
-    h('h3', {}, `Groups: ${groups.length || 'none'}`),
+    h('h3', {}, `Groups: ${groups.length || (hasUnknownGroups ? 'unknown' : 'none')}`),
+    hasUnknownGroups && h('p', {}, 'The identity provider did not list your groups, so the DENY of every group applies to you.'),
     groups.length > 0 && h('ul.mono.memberships', { tabindex: 0 }, groups.map(group => h('li', {}, `Group:${group}`))),
     claims && h('p.soft', {}, `The identity provider sent these claims: ${claims.join(', ')}.`),
   ];

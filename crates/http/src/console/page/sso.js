@@ -14,14 +14,17 @@ const messageOf = error => sentence(error instanceof Error ? error.message : Str
 
 /** Finishes a login if the provider has redirected to this page. */
 export async function finishSingleSignOn() {
-  const { state, code, iss, error } = Object.fromEntries(new URLSearchParams(location.search));
+  const { state, code, iss, error, error_description } = Object.fromEntries(new URLSearchParams(location.search));
   if (!code && !error) return;
   // The code must not stay in the browser's history.
   const address = new URL(location.href);
   address.search = '';
   history.replaceState(null, '', address);
   try {
-    address.hash = (await ask('sso-finish', {}, { body: { state, code, iss, error } })).returnTo;
+    const { returnTo, url } = await ask('sso-finish', {}, { body: { state, code, iss, error, error_description } });
+    // The provider has rejected an optional scope, and the login continues without it.
+    if (url) return location.assign(url);
+    address.hash = returnTo;
     history.replaceState(null, '', address);
   } catch (rejection) {
     failure = messageOf(rejection);

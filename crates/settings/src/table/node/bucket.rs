@@ -34,6 +34,11 @@ settings! {
         "URL of an HTTP proxy for requests to object storage. Variables such as HTTPS_PROXY are not read."
     REMOTE_STORAGE_CA_LOCATION: String = "remote.storage.ca.location", TEXT, none, AtStart, Live WhereSet, Raftsman;
         "PEM file with the CA certificates for verifying the object storage endpoint. Replaces the system's CAs."
+    REMOTE_STORAGE_ENCRYPTION: String = "remote.storage.server.side.encryption",
+        one_of(&["AES256", "aws:kms", "aws:kms:dsse"]), none, AtStart, Live WhereSet, Raftsman;
+        "Server-side encryption that each upload to S3 requests. By default, the bucket's own default applies."
+    REMOTE_STORAGE_KMS_KEY_ID: String = "remote.storage.kms.key.id", TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "KMS key with which S3 encrypts the uploads. Implies aws:kms."
     RSM_KEY_PREFIX: String = "rsm.config.key.prefix", TEXT, none, AtStart, Live WhereSet, Kafka;
         "Aiven plugin alias for the prefix in remote.storage.url."
     RSM_ROOT: String = "rsm.config.storage.root", TEXT, none, AtStart, Live WhereSet, Kafka;

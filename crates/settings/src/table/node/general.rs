@@ -71,7 +71,8 @@ settings! {
     CONSOLE_OIDC_CLIENT_SECRET: String = "console.oidc.client.secret", PASSWORD, none, AtStart, Live WhereSet, Raftsman;
         "The console's client secret."
     CONSOLE_OIDC_SCOPES: String = "console.oidc.scopes", TEXT, "profile,email", AtStart, Live WhereSet, Raftsman;
-        "Scopes that the console requests besides openid, separated by commas or blanks."
+        "Scopes that the console requests besides openid, separated by commas or blanks. With a groups claim, it also \
+         requests groups if the provider offers that scope."
     CONSOLE_OIDC_USER_CLAIM_NAME: String = "console.oidc.user.claim.name", TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Claim of the ID token that holds the user's name. Defaults to sasl.oauthbearer.sub.claim.name."
     CONSOLE_OIDC_GROUPS_CLAIM_NAME: String = "console.oidc.groups.claim.name",

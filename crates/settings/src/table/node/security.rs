@@ -195,6 +195,15 @@ settings! {
         TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Claim of an OAuth token that lists the user's groups, for ACLs of the form Group:NAME. Either a name, or a \
          path such as $.realm_access.roles."
+    SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER: String = "sasl.oauthbearer.groups.claim.delimiter",
+        TEXT, none, AtStart, Live WhereSet, Raftsman;
+        "Text that separates the groups if the claim is one string, such as a comma, or the word space for a blank."
+    SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING: bool = "sasl.oauthbearer.groups.unknown.if.missing",
+        BOOLEAN, "false", AtStart, Live, Raftsman;
+        "Applies the DENY of every group to a user whose token lacks the groups claim. By default, that user has no \
+         groups."
+    SASL_OAUTHBEARER_HTTP_ENABLE: bool = "sasl.oauthbearer.http.enable", BOOLEAN, "true", AtStart, Live, Raftsman;
+        "Whether the schema registry, the REST proxy and the console's API accept a listener's OAuth tokens."
     SASL_OAUTHBEARER_PROXY_URL: String = "sasl.oauthbearer.proxy.url", PASSWORD, none, AtStart, Live WhereSet, Raftsman;
         "Outbound proxy for the node's requests to identity providers, including those of the console. The URL may \
          have a user and a password."
