@@ -163,7 +163,7 @@ fn http_services_accept_certificates_and_tokens() {
     let partial = format!("{groups},users.existingSecret=u,console.oidc.issuer=https://i,console.oidc.clientId=c");
     assert_has(&render(&partial).unwrap_err(), "needs console.oidc.existingSecret");
     let whole = format!("{partial},console.oidc.existingSecret=s,console.oidc.url=https://t/,console.oidc.caSecret=ca");
-    let whole = format!("{whole},oauth.caSecret=keys-ca,console.oidc.scopes={{email,roles}}");
+    let whole = format!("{whole},oauth.caSecret=keys-ca,console.oidc.scopes[0]=email,console.oidc.scopes[1]=roles");
     assert_has(&render(&format!("{whole},image.tag=0.4.0")).unwrap_err(), "would ignore");
     let rendered = render(&whole).unwrap();
     for part in [

@@ -117,8 +117,7 @@ impl Kind {
 
     /// A nonexistent group is reported as a consumer group.
     pub async fn look_up(client: &Client, name: &str) -> Result<Kind, ClientError> {
-        let listed = client.list_groups(&[], &[]).await?;
-        Ok(listed.iter().find(|group| group.group_id == name).map_or(Kind::Consumer, Kind::of))
+        Ok(client.group_listing(name).await?.as_ref().map_or(Kind::Consumer, Kind::of))
     }
 
     /// Sets the offsets of a group of this kind. The group must have no members.

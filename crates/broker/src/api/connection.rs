@@ -176,7 +176,12 @@ impl ConnectionDispatcher for ClientConnection {
 
     fn on_rejected(&mut self, code: ErrorCode, reason: &str) {
         let subject = if code == ErrorCode::SaslAuthenticationFailed { Subject::None } else { Subject::Any };
-        self.shared.activity.0.lock().on_failure(Failure::new(None, code, subject, reason, self.state.clients.now()));
+        let (now, mut activity) = (self.state.clients.now(), self.shared.activity.0.lock());
+        // Closing the connection is how a write with acks=0 is rejected, and that rejection has the real error.
+        let is_explained = |it: &Failure| it.api == Some(ApiKey::Produce) && now.since(it.at) < Duration::from_secs(1);
+        if activity.lowest_acks != Some(0) || !activity.failures.last().is_some_and(is_explained) {
+            activity.on_failure(Failure::new(None, code, subject, reason, now));
+        }
     }
 
     fn min_idle_timeout(&self) -> Duration {

@@ -6,12 +6,15 @@ use std::sync::Arc;
 use raftsman_metadata::ResourceType;
 use raftsman_protocol::ApiKey;
 use raftsman_types::{ErrorCode, MonotonicTime, TopicId, truncated};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::meter::Meter;
 use super::{Identity, RETENTION};
 use crate::steering::Software;
 
 const MAX_TOPICS: usize = 32;
+/// The limit of a connection without one of the broker's permits for more.
+const FEW_TOPICS: usize = 4;
 const MAX_GROUPS: usize = 4;
 const MAX_FAILURES: usize = 4;
 /// Clients choose most names, and a topic's name is not longer.
@@ -34,6 +37,9 @@ pub struct Activity {
     /// The busiest topics.
     pub(crate) topics: Vec<TopicUse>,
     pub(crate) has_untracked_topics: bool,
+    /// `None` in a sum of connections, which needs no permit.
+    pub(super) permits: Option<Arc<Semaphore>>,
+    pub(super) permit: Option<Arc<OwnedSemaphorePermit>>,
     /// The latest group comes last, as does the latest failure.
     pub(crate) groups: Vec<Arc<str>>,
     pub(crate) failures: Vec<Failure>,
@@ -196,11 +202,20 @@ impl Activity {
             + self.failures.capacity() * size_of::<Failure>()
     }
 
+    fn may_add_topic(&mut self) -> bool {
+        let Some(permits) = self.permits.as_ref().filter(|_| self.topics.len() >= FEW_TOPICS && self.permit.is_none())
+        else {
+            return self.topics.len() < MAX_TOPICS;
+        };
+        self.permit = permits.clone().try_acquire_owned().ok().map(Arc::new);
+        self.permit.is_some()
+    }
+
     fn add_topic(&mut self, new: TopicUse) {
         if let Some(known) = self.topics.iter_mut().find(|it| (it.id, it.direction) == (new.id, new.direction)) {
             known.bytes.add(new.bytes);
             known.last_used = known.last_used.max(new.last_used);
-        } else if self.topics.len() < MAX_TOPICS {
+        } else if self.may_add_topic() {
             self.topics.reserve_exact(1);
             self.topics.push(new);
         } else {

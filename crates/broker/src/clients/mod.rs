@@ -18,6 +18,7 @@ use std::time::Duration;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
 use raftsman_types::{Caller, MonotonicTime, Principal, truncated};
+use tokio::sync::Semaphore;
 
 pub use activity::{Activity, Failure, Subject};
 pub(crate) use activity::{Direction, MAX_NAME_BYTES, is_routine};
@@ -29,6 +30,8 @@ use crate::peers::without_incarnation;
 pub(crate) const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// The memory for the activity of closed connections.
 const MAX_CLOSED_BYTES: usize = 2 << 20;
+/// How many connections may track more than a few topics, with 2 KiB each.
+const MAX_WIDE_CONNECTIONS: usize = 512;
 /// A connection is idle if it has sent nothing but lookups for this long.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
 
@@ -58,6 +61,7 @@ pub struct Clients {
     next_id: AtomicU64,
     open: Mutex<BTreeMap<u64, (IpAddr, Arc<SharedActivity>)>>,
     closed: Mutex<ClosedClients>,
+    topic_permits: Arc<Semaphore>,
     pub(crate) rejections: RejectionLog,
 }
 
@@ -82,6 +86,7 @@ impl Default for Clients {
             next_id: AtomicU64::new(0),
             open: Mutex::default(),
             closed: Mutex::default(),
+            topic_permits: Arc::new(Semaphore::new(MAX_WIDE_CONNECTIONS)),
             rejections: RejectionLog::default(),
         }
     }
@@ -97,7 +102,9 @@ impl Clients {
     }
 
     pub(crate) fn register(self: &Arc<Self>, host: IpAddr, activity: &Arc<SharedActivity>) -> Registration {
-        activity.0.lock().last_used = self.now();
+        let mut own = activity.0.lock();
+        (own.last_used, own.permits) = (self.now(), Some(self.topic_permits.clone()));
+        drop(own);
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         self.open.lock().insert(id, (host, activity.clone()));
         Registration { clients: self.clone(), id }

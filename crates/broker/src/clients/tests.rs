@@ -60,3 +60,18 @@ fn a_connection_keeps_its_busiest_topics() {
     assert_eq!(activity.read.recent(at(1)), 255 + 999);
     assert!(size_of::<Activity>() + activity.heap_bytes() < 2_500);
 }
+
+#[test]
+fn only_some_connections_track_many_topics_at_a_time() {
+    let clients = Arc::<Clients>::default();
+    let read_ten_topics = || {
+        let activity = Arc::<SharedActivity>::default();
+        let registration = clients.register(HOST, &activity);
+        (0..10).for_each(|id| activity.0.lock().on_records(TopicId(Uuid([id; 16])), Direction::Read, 1, at(1)));
+        (activity.0.lock().topics.len(), registration)
+    };
+    let mut open = Vec::from_iter((0..MAX_WIDE_CONNECTIONS).map(|_| read_ten_topics()));
+    assert_eq!(read_ten_topics().0, 4);
+    assert_eq!(open.pop().unwrap().0, 10);
+    assert_eq!(read_ten_topics().0, 10);
+}

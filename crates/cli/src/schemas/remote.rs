@@ -48,17 +48,18 @@ impl RegistryArguments {
     pub async fn client(&self) -> Result<RegistryClient, Failure> {
         let mut properties = Properties::new(read_values(self.command_config.as_deref(), &self.command_property)?);
         properties.set(URL, self.registry.as_ref());
-        if properties.get(URL).is_some() && self.profile.is_none() {
-            let client = RegistryClient::new(&properties)?;
-            properties.warn_of_unused("the registry's client");
-            return Ok(client);
-        }
         let connection = ConnectionArguments {
             bootstrap_server: self.bootstrap_server.clone(),
             command_config: self.command_config.clone(),
             ..ConnectionArguments::default()
         };
-        let target = ClusterArguments { connection, profile: self.profile.clone() }.resolve()?;
+        let cluster = ClusterArguments { connection, profile: self.profile.clone() };
+        if self.profile.is_none() && properties.get(URL).is_some_and(|urls| !cluster.has_login_for(urls)) {
+            let client = RegistryClient::new(&properties)?;
+            properties.warn_of_unused("the registry's client");
+            return Ok(client);
+        }
+        let target = cluster.resolve()?;
         let missing = "the cluster has no schema registry: set schema.registry.listener on its brokers, or name the \
                        registry, as --registry http://localhost:8081 does";
         let registry = target.registry(self.registry.as_deref(), &self.command_property, None).await?;

@@ -58,6 +58,22 @@ pub struct GroupMember {
     pub assignment: Vec<TopicPartition>,
 }
 
+async fn list_groups_at(
+    connection: &crate::Connection,
+    node_id: i32,
+    request: &ListGroupsRequest,
+) -> Result<Vec<GroupListing>, ClientError> {
+    let response = connection.request(request, LIST_GROUPS_VERSION).await?;
+    check(response.error_code, None, || format!("listing groups of broker {node_id}"))?;
+    let listings = response.groups.iter().map(|group| GroupListing {
+        group_id: group.group_id.to_string(),
+        protocol_type: group.protocol_type.to_string(),
+        state: group.group_state.to_string(),
+        group_type: group.group_type.to_string(),
+    });
+    Ok(listings.collect())
+}
+
 impl Client {
     /// Lists the groups of all brokers that have one of these states and types. An empty filter matches all.
     ///
@@ -68,22 +84,24 @@ impl Client {
         let request = ListGroupsRequest { states_filter: strings(states), types_filter: strings(types) };
         let mut groups = Vec::new();
         for node_id in self.describe_topics(Some(&[])).await?.brokers.into_keys() {
-            let ask = async || {
-                let response = self.broker(node_id).await?.request(&request, LIST_GROUPS_VERSION).await?;
-                check(response.error_code, None, || format!("listing groups of broker {node_id}"))?;
-                Ok(response)
-            };
-            let response = self.retried("listing groups", ask).await?;
-            groups.extend(response.groups.iter().map(|group| GroupListing {
-                group_id: group.group_id.to_string(),
-                protocol_type: group.protocol_type.to_string(),
-                state: group.group_state.to_string(),
-                group_type: group.group_type.to_string(),
-            }));
+            let ask = async || list_groups_at(&*self.broker(node_id).await?, node_id, &request).await;
+            groups.extend(self.retried("listing groups", ask).await?);
         }
         groups.sort_unstable();
         groups.dedup();
         Ok(groups)
+    }
+
+    /// Asks only the group's coordinator, so that no other broker has to respond.
+    ///
+    /// # Errors
+    /// The coordinator does not respond, or rejects the request.
+    pub async fn group_listing(&self, group_id: &str) -> Result<Option<GroupListing>, ClientError> {
+        let ask = async || {
+            let (node_id, connection) = self.coordinator(CoordinatorKey::Group(group_id)).await?;
+            list_groups_at(&connection, node_id, &ListGroupsRequest::default()).await
+        };
+        Ok(self.retried("looking up a group", ask).await?.into_iter().find(|group| group.group_id == group_id))
     }
 
     /// Describes a consumer group of either protocol, with its members.

@@ -65,8 +65,8 @@ impl ConnectedClients {
     pub(crate) fn hide_tools(&mut self) {
         self.by_key.retain(|key, parts| {
             let is_quiet = |(_, it): &(i32, DescribedClient)| it.topics.is_empty() && it.connections < LEAK_CONNECTIONS;
-            let is_tool = ["raftsman-admin", "raftsman-console", "raftsman-health"].contains(&key.2.as_str());
-            !is_tool || !parts.iter().all(is_quiet) || Row { key, parts }.rejection().is_some()
+            let row = Row { key, parts };
+            !row.is_tool() || !parts.iter().all(is_quiet) || row.rejection().is_some()
         });
     }
 
@@ -139,11 +139,15 @@ impl ConnectedClients {
         }
         let leak = |((host, _, stem), rows): ((&Str, _, &str), Vec<Row<'_>>)| {
             let mut idle_by_broker = BTreeMap::<i32, i32>::new();
-            for (broker, it) in rows.iter().flat_map(|row| row.parts) {
-                *idle_by_broker.entry(*broker).or_default() += it.idle_connections;
+            for row in &rows {
+                // A working client keeps an idle connection to its bootstrap broker.
+                let active: i32 = row.each().map(|it| it.connections - it.idle_connections).sum();
+                for (broker, it) in row.parts {
+                    *idle_by_broker.entry(*broker).or_default() += (it.idle_connections - active).max(0);
+                }
             }
             idle_by_broker.values().find(|idle| **idle >= LEAK_CONNECTIONS)?;
-            let idle: i32 = idle_by_broker.values().sum();
+            let idle: i64 = rows.iter().map(|row| row.sum(|it| it.idle_connections.into())).sum();
             let all: i64 = rows.iter().map(|row| row.sum(|it| it.connections.into())).sum();
             let client_id = if let [only] = &rows[..] { only.key.2.to_string() } else { format!("{stem}*") };
             let text = format!("{} holds {all} connections, of which {idle} are idle.", client_name(&client_id, host));
@@ -173,6 +177,10 @@ impl ConnectedClients {
 impl Row<'_> {
     fn each(&self) -> impl Iterator<Item = &DescribedClient> {
         self.parts.iter().map(|(_, it)| it)
+    }
+
+    fn is_tool(&self) -> bool {
+        ["raftsman-admin", "raftsman-console", "raftsman-health"].contains(&self.key.2.as_str())
     }
 
     fn sum(&self, number: fn(&DescribedClient) -> i64) -> i64 {
@@ -218,6 +226,8 @@ impl Row<'_> {
             let is_write = failure.api_key == ApiKey::Produce.code();
             let (kind, what) = match code {
                 ErrorCode::SaslAuthenticationFailed => ("failed-authentication", "login"),
+                // Raftsman's tools try optional requests, and tell their user of the others.
+                _ if self.is_tool() && !is_write => return None,
                 _ if code.name().ends_with("AUTHORIZATION_FAILED") => ("denied-requests", "request"),
                 ErrorCode::MessageTooLarge | ErrorCode::CorruptMessage => ("rejected-writes", "write"),
                 _ if is_write && !code.is_retriable() => ("rejected-writes", "write"),

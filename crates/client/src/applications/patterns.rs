@@ -11,6 +11,9 @@ use super::{Finding, client_name, duration};
 const WINDOW_MS: i64 = 3_600_000;
 /// A pattern needs this many events within the window.
 const REPEATS: i32 = 3;
+const SHORT_LIFE_MS: i64 = 600_000;
+/// Members whose host fails time out within about one heartbeat interval.
+const TOGETHER_MS: i64 = 3_000;
 const MAX_FINDINGS: usize = 10;
 
 const SLOW_ADVICE: &str = "Its processing is too slow. Lower max.poll.records, or raise max.poll.interval.ms.";
@@ -41,6 +44,7 @@ pub(super) fn find(events: &[HistoryEvent], now_ms: i64) -> Vec<Finding> {
         findings.extend([conflict, missed_deadlines(own), session_timeouts(own), restarts].into_iter().flatten());
         findings.extend(rejected_joins(own));
     }
+    findings.extend(short_lived_members(&recent, &findings));
     findings.extend(unstable_subscription(&recent));
     findings.truncate(MAX_FINDINGS);
     findings
@@ -119,6 +123,32 @@ fn session_timeouts(own: &[Recent<'_>]) -> Option<Finding> {
     Some(finding("session-timeouts", last, &text, &advice))
 }
 
+/// Finds a crash loop in which each process has a new client ID. Members that time out together show one outage instead.
+fn short_lived_members(recent: &[Recent<'_>], known: &[Finding]) -> Vec<Finding> {
+    let mut by_host = BTreeMap::<_, Vec<&HistoryEvent>>::new();
+    for &Recent { event, .. } in recent.iter().filter(|it| it.kind == Kind::SessionTimeout) {
+        let is_own_join = |it: &Recent<'_>| {
+            let is_young = (0..SHORT_LIFE_MS).contains(&(event.time_ms - it.event.time_ms));
+            it.kind == Kind::Joined
+                && is_young
+                && (&it.event.client_id, &it.event.host) == (&event.client_id, &event.host)
+        };
+        let timeouts = by_host.entry(&event.host).or_default();
+        if recent.iter().any(is_own_join) && timeouts.last().is_none_or(|it| event.time_ms - it.time_ms > TOGETHER_MS) {
+            timeouts.push(event);
+        }
+    }
+    by_host.retain(|host, timeouts| timeouts.len() >= REPEATS as usize && known.iter().all(|it| it.host != ***host));
+    let describe = |timeouts: Vec<&HistoryEvent>| {
+        let (earlier, last) = (timeouts.len() - 1, timeouts.last()?);
+        let text =
+            format!("missed its session timeout soon after joining, like {earlier} earlier members on that host.");
+        let advice = "If they are one application, it crashes or freezes. Look at its restarts and its memory limit.";
+        Some(finding("session-timeouts", last, &text, advice))
+    };
+    by_host.into_values().filter_map(describe).collect()
+}
+
 /// Follows each member's successors. A rolling deployment replaces each member once, even if all share one client ID and
 /// host, while in a loop the successors leave too.
 fn restarts(own: &[Recent<'_>]) -> Option<Finding> {
@@ -156,7 +186,11 @@ fn restarts(own: &[Recent<'_>]) -> Option<Finding> {
         if has_reason { format!(", most recently with the reason \"{}\"", left.detail) } else { String::new() };
     let text = format!("left and returned {count} times in the last hour{reason}.");
     let limit = if left.duration_ms > 0 { format!(" ({})", duration(left.duration_ms)) } else { String::new() };
-    let advice = match (is_same_process, has_reason || limit.is_empty()) {
+    let joined = own.iter().rfind(|it| {
+        it.kind == Kind::Joined && it.event.connection == left.connection && it.event.time_ms < left.time_ms
+    });
+    let has_left_early = joined.is_some_and(|it| left.time_ms - it.event.time_ms < left.duration_ms);
+    let advice = match (is_same_process, has_reason || limit.is_empty() || has_left_early) {
         (true, true) => {
             "It kept its connection, so the application itself unsubscribes and subscribes again.".to_owned()
         }
@@ -190,11 +224,14 @@ fn instance_conflict(own: &[Recent<'_>], recent: &[Recent<'_>]) -> Option<Findin
             "Give each running consumer its own group.instance.id.",
         ));
     }
-    let mut later = recent.iter().filter(|it| it.event.time_ms >= last.time_ms && it.event.instance_id == *instance);
+    let later = recent.iter().rev().take_while(|it| !std::ptr::eq(it.event, last));
+    let mut later = later.filter(|it| it.event.time_ms >= last.time_ms && it.event.instance_id == *instance);
     let text = format!("cannot join, because {other} holds the same group.instance.id {instance}.");
     let advice = "Give each running consumer its own group.instance.id. If the holder has crashed instead, the ID is free \
                   after its session timeout.";
-    (!later.any(|it| it.kind == Kind::SessionTimeout)).then(|| finding("duplicate-instance-id", last, &text, advice))
+    let is_released =
+        later.any(|it| matches!(it.kind, Kind::SessionTimeout | Kind::Left | Kind::Joined | Kind::Replaced));
+    (!is_released).then(|| finding("duplicate-instance-id", last, &text, advice))
 }
 
 fn rejected_joins(own: &[Recent<'_>]) -> Option<Finding> {

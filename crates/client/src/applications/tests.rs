@@ -37,6 +37,7 @@ fn a_pattern_needs_three_events_within_an_hour() {
     assert!(findings(&timeout.repeat(2)).is_empty());
     assert!(findings(&format!("{timeout}{}{timeout}{timeout}", "rebalanced,".repeat(60))).is_empty());
     assert!(findings("session-timeout:a, session-timeout:b, session-timeout:c").is_empty());
+    assert_eq!(findings(&each(0..3, |n| format!("joined:c{n}:{n}, session-timeout:c{n},"))), ["session-timeouts"]);
     assert_eq!(findings(&each(0..3, |n| format!("left:c{n}:{n}:{POLL_TIMEOUT_REASON},"))), ["slow-processing"]);
 }
 
@@ -59,6 +60,7 @@ fn a_rejected_join_is_no_duplicate_if_the_holder_was_dead() {
     assert_eq!(findings("instance-conflict:a:1:FENCED_INSTANCE_ID, session-timeout:b"), ["duplicate-instance-id"]);
     assert_eq!(findings("instance-conflict:a:1:UNRELEASED_INSTANCE_ID"), ["duplicate-instance-id"]);
     assert!(findings("instance-conflict:a:1:UNRELEASED_INSTANCE_ID, session-timeout:a").is_empty());
+    assert!(findings("instance-conflict:new:1:UNRELEASED_INSTANCE_ID, left:old:2, joined:new:1").is_empty());
 }
 
 #[test]
@@ -83,4 +85,19 @@ fn a_client_is_one_row_and_a_topic_filter_reduces_its_rates() {
     clients.filter(ClientFilter { topic: Some("orders"), ..ClientFilter::default() });
     assert_eq!((clients.count(), clients.problems.len()), (1, 1));
     assert_eq!(first(&clients), [3, 120]);
+}
+
+#[test]
+fn the_bootstrap_connections_of_working_clients_are_no_leak() {
+    for (connections, is_leak) in [(3, false), (1, true)] {
+        let client = |number| DescribedClient {
+            client_id: format!("consumer-billing-{number}").into(),
+            connections,
+            idle_connections: 1,
+            ..DescribedClient::default()
+        };
+        let mut clients = ConnectedClients::default();
+        clients.add(1, DescribeClientsResponse { clients: (0..20).map(client).collect(), ..Default::default() });
+        assert_eq!(clients.findings().len(), usize::from(is_leak));
+    }
 }

@@ -7,11 +7,20 @@ use raftsman_client::{Client, ClientError};
 use raftsman_net::join_host_port;
 use raftsman_settings::node;
 
-use super::{Origin, Target};
+use super::{ClusterArguments, Origin, Target};
 use crate::failure::Failure;
 use crate::kafka::{Properties, read_values};
 use crate::saved_credentials::CREDENTIALS_FILE;
 use crate::schema_registry::{RegistryClient, URL, inherit_sasl_credentials};
+
+impl ClusterArguments {
+    /// Whether the selected profile has a login whose token may be sent to the registry at `urls`.
+    pub fn has_login_for(&self, urls: &str) -> bool {
+        let profile = self.resolve().ok().filter(|target| target.connection.is_profile);
+        let values = profile.and_then(|target| read_values(target.connection.command_config.as_deref(), &[]).ok());
+        values.is_some_and(|values| is_login_for(&Properties::new(values), urls))
+    }
+}
 
 impl Target {
     /// The registry that `url`, the properties or the environment name, or else the one that the

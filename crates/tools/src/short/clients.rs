@@ -19,6 +19,7 @@ use crate::output::say;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 const COLUMNS: [&str; 9] =
     ["CLIENT", "USER", "HOST", "LIBRARY", "CONNECTIONS", "WRITES", "READS", "TOPICS", "LAST-ERROR"];
+const NARROW_COLUMNS: [&str; 5] = ["CLIENT", "HOST", "WRITES", "READS", "LAST-ERROR"];
 
 #[derive(Debug, Args)]
 #[command(
@@ -67,7 +68,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
                     .unwrap_or_else(|failure| ConnectedClients::unknown(failure.to_string()));
             }
         }
-        arguments.lines(&clients, usize::MAX).iter().for_each(|line| say!("{line}"));
+        arguments.lines(&clients, &COLUMNS, usize::MAX).iter().for_each(|line| say!("{line}"));
         match &clients.problems[..] {
             [] => Ok(ExitCode::SUCCESS),
             problems => Err(Failure::Message(Vec::from_iter(problems.iter().map(|it| printable(it))).join("\n"))),
@@ -85,10 +86,13 @@ impl Arguments {
         if let Some(topic) = topic.filter(|_| clients.count() == 0 && !self.watch) {
             super::find_topic(client, topic).await?;
         }
+        if let Some(group) = group.filter(|_| clients.count() == 0 && !self.watch) {
+            super::groups::existing(client, group).await?;
+        }
         Ok(clients)
     }
 
-    fn lines(&self, clients: &ConnectedClients, max_rows: usize) -> Vec<String> {
+    fn lines(&self, clients: &ConnectedClients, columns: &[&'static str], max_rows: usize) -> Vec<String> {
         let (rows, findings) = (clients.to_json(max_rows), clients.findings());
         if self.format.json {
             let findings = Vec::from_iter(findings.iter().map(Finding::to_json));
@@ -99,7 +103,7 @@ impl Arguments {
         let mut lines = match rows.is_empty() {
             true if clients.problems.is_empty() => vec!["No clients were found.".to_owned()],
             true => Vec::new(),
-            false => table_lines(&COLUMNS, &Vec::from_iter(rows.iter().map(row))),
+            false => table_lines(columns, &Vec::from_iter(rows.iter().map(row))),
         };
         lines.extend((clients.count() > rows.len()).then(|| format!("{} more clients", clients.count() - rows.len())));
         lines.extend(findings.iter().flat_map(finding_lines));
@@ -110,15 +114,30 @@ impl Arguments {
     fn frame(&self, clients: &ConnectedClients) -> Vec<String> {
         let warnings = clients.problems.iter().map(|it| format!("WARN {}", printable(it)));
         if self.format.json {
-            return self.lines(clients, usize::MAX);
+            return self.lines(clients, &COLUMNS, usize::MAX);
         } else if !stdout().is_terminal() {
-            return self.lines(clients, usize::MAX).into_iter().chain(warnings).chain([String::new()]).collect();
+            return self
+                .lines(clients, &COLUMNS, usize::MAX)
+                .into_iter()
+                .chain(warnings)
+                .chain([String::new()])
+                .collect();
         }
         let window = rustix::termios::tcgetwinsize(stdout()).ok().filter(|it| it.ws_row > 0 && it.ws_col > 0);
         let (height, width) = window.map_or((24, 80), |it| (usize::from(it.ws_row), usize::from(it.ws_col)));
-        let mut notes = Vec::from_iter(clients.findings().iter().flat_map(finding_lines).chain(warnings));
-        notes = notes.iter().flat_map(|line| wrapped(line, width)).take(height / 2).collect();
-        let table = self.lines(clients, height.saturating_sub(notes.len() + 3).max(1));
+        let mut notes = Vec::from_iter(warnings.map(|line| format!("\n{line}")));
+        notes.extend(clients.findings().iter().flat_map(finding_lines));
+        notes = notes
+            .iter()
+            .flat_map(|text| text.split('\n'))
+            .flat_map(|line| wrapped(line, width))
+            .take(height / 2)
+            .collect();
+        let rows = height.saturating_sub(notes.len() + 3).max(1);
+        let mut table = self.lines(clients, &COLUMNS, rows);
+        if table.first().is_some_and(|header| header.len() > width) {
+            table = self.lines(clients, &NARROW_COLUMNS, rows);
+        }
         let table =
             table.iter().take_while(|line| !line.is_empty()).map(|line| String::from_iter(line.chars().take(width)));
         let mut lines = Vec::from_iter(table.chain(notes));

@@ -60,7 +60,8 @@ fn describe(
     let software = activity.software.clone().unwrap_or_default();
     DescribedClient {
         principal: identity.user.map(Str::from),
-        client_id: identity.client_id.into(),
+        client_id: masked(&identity.client_id, |resource| ctx.permits(Operation::Describe, resource))
+            .map_or_else(|| identity.client_id.into(), Str::from),
         host: identity.host.to_string().into(),
         software_name: software.name.into(),
         software_version: software.version.into(),
@@ -78,6 +79,17 @@ fn describe(
         topics: topics.collect(),
         failures: failures.map(|failure| describe_failure(ctx, image, failure, now)).collect(),
     }
+}
+
+/// Java's default client IDs are `consumer-GROUP-SUFFIX` and `producer-TRANSACTIONAL_ID`, or `producer-NUMBER`.
+fn masked(client_id: &str, may_describe: impl Fn(Resource<'_>) -> bool) -> Option<String> {
+    if let Some(rest) = client_id.strip_prefix("consumer-") {
+        let (_, suffix) = rest.rsplit_once('-')?;
+        let is_visible = rest.match_indices('-').any(|(end, _)| may_describe(Resource::Group(&rest[..end])));
+        return (!is_visible).then(|| format!("consumer-(hidden)-{suffix}"));
+    }
+    let id = client_id.strip_prefix("producer-").filter(|rest| rest.parse::<u64>().is_err())?;
+    (!may_describe(Resource::TransactionalId(id))).then(|| "producer-(hidden)".to_owned())
 }
 
 fn describe_failure(ctx: &Context, image: &MetadataImage, failure: &Failure, now: MonotonicTime) -> ClientFailure {
@@ -105,4 +117,23 @@ fn count(number: usize) -> i32 {
 
 fn age_ms(time: MonotonicTime, now: MonotonicTime) -> i64 {
     i64::try_from(now.since(time).as_millis()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_default_client_id_reveals_no_hidden_name() {
+        for (client_id, expected) in [
+            ("consumer-secret-group-1", Some("consumer-(hidden)-1")),
+            ("consumer-my-own-pod-7", None),
+            ("producer-secret", Some("producer-(hidden)")),
+            ("producer-my-own", None),
+            ("producer-12", None),
+            ("billing", None),
+        ] {
+            assert_eq!(masked(client_id, |resource| resource.name() == "my-own").as_deref(), expected);
+        }
+    }
 }
