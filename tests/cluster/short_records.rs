@@ -64,7 +64,7 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
             ("raftsman consume orders -w '$timestamp > -1d'", 0, "  source=shop\n"),
             ("raftsman consume orders -w 'total > today'", 0, "WARN cannot compare total with the time today"),
             (copy, 0, "Produced 2 records to copy."),
-            (binary_key, 0, "WARN the keys of ids are binary"),
+            (binary_key, 0, "WARN the recent keys of ids are binary"),
             (streamed, 0, "first\n"),
             (&format!("({tombstones}) 2>&1"), 0, "keyed-copy.\n30\n"),
             ("raftsman topics create strict -p 6 -c max.message.bytes=200 -c cleanup.policy=compact", 0, ""),

@@ -2,6 +2,7 @@
 //! there.
 
 pub mod document;
+mod examples;
 
 use std::process::Command;
 

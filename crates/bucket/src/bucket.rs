@@ -18,7 +18,7 @@ use reqwest::StatusCode;
 use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;
 use crate::directory::LocalDirectory;
-use crate::transport::is_busy;
+use crate::transport::{is_busy, is_cut_off};
 use crate::{BucketConfig, InvalidBucket, Lookup};
 
 /// Ends a request to a cloud that makes progress forever. `transport` ends those that stall.
@@ -179,7 +179,7 @@ async fn put_in_cloud(cloud: &CloudStore, path: &Path, payload: PutPayload) -> R
         return with_checksums.put(path, payload).await.map(drop);
     }
     match cloud.objects.put(path, payload.clone()).await {
-        Err(error) if status_of(&error) == Some(StatusCode::BAD_REQUEST) => {
+        Err(error) if status_of(&error) == Some(StatusCode::BAD_REQUEST) || is_cut_off(&shown(&error, &[])) => {
             with_checksums.put(path, payload).await.map_err(|second| Error::Generic {
                 store: "S3",
                 source: format!("{second}; without a checksum: {error}").into(),

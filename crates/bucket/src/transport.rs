@@ -57,6 +57,7 @@ impl HttpService for Transport {
                     }
                     // The response is that of a gateway, or the bucket does not exist.
                     Err(error) if error.kind() == HttpErrorKind::Unknown => return outcome,
+                    Err(error) if may_need_checksum(&request) && is_cut_off(&root_cause(error)) => return outcome,
                     Err(error) => (error.kind() == HttpErrorKind::Timeout, root_cause(error)),
                 };
                 if !waiting.allows_retry(*first_failure.get_or_insert_with(Instant::now), was_reached, &cause) {
@@ -67,6 +68,16 @@ impl HttpService for Transport {
             }
         })
     }
+}
+
+fn may_need_checksum(request: &HttpRequest) -> bool {
+    let has = |header| request.headers().contains_key(header);
+    request.method() == Method::PUT && has("x-amz-content-sha256") && !has("x-amz-checksum-sha256")
+}
+
+/// A store can reject an upload by its headers, and close the connection before its response is read.
+pub(crate) fn is_cut_off(error: &str) -> bool {
+    ["Broken pipe", "reset by peer"].iter().any(|words| error.contains(words))
 }
 
 /// Whether the same request may succeed later.
@@ -84,6 +95,9 @@ impl Transport {
         let mut response = self.send(request, limit).await?;
         let body = receive(&mut response, limit).await?;
         check_origin(&method, root, &response, &body)?;
+        if response.status() == StatusCode::BAD_REQUEST && String::from_utf8_lossy(&body).contains(">RequestTimeout<") {
+            return Err(stalled(limit));
+        }
         let mut checked = HttpResponse::new(body.into());
         *checked.status_mut() = response.status();
         *checked.headers_mut() = std::mem::take(response.headers_mut());

@@ -11,7 +11,7 @@ pub(crate) const MAX_WAIT: Duration = Duration::from_secs(300);
 pub(crate) const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(200), max: Duration::from_secs(10) };
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Shared by all requests to one store, so that the waits of consecutive requests do not add up.
+/// Shared by all requests to one store. Once one of them has waited in vain, the others fail at once.
 #[derive(Debug)]
 pub(crate) struct Waiting {
     report: fn(&str),
@@ -21,7 +21,7 @@ pub(crate) struct Waiting {
 #[derive(Debug, Default)]
 struct State {
     has_responded: bool,
-    failing_since: Option<Instant>,
+    has_given_up: bool,
     last_report: Option<Instant>,
 }
 
@@ -31,8 +31,7 @@ impl Waiting {
     }
 
     pub(crate) fn on_success(&self) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        (state.has_responded, state.failing_since) = (true, None);
+        self.state.lock().unwrap_or_else(PoisonError::into_inner).has_responded = true;
     }
 
     /// Whether to repeat a request that first failed at `since`. A store that has never accepted a connection is
@@ -40,8 +39,9 @@ impl Waiting {
     pub(crate) fn allows_retry(&self, since: Instant, was_reached: bool, cause: &str) -> bool {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.has_responded |= was_reached;
-        let left = MAX_WAIT.saturating_sub(since.min(*state.failing_since.get_or_insert_with(Instant::now)).elapsed());
-        if !state.has_responded || left.is_zero() {
+        let left = MAX_WAIT.saturating_sub(since.elapsed());
+        state.has_given_up |= left.is_zero();
+        if !state.has_responded || state.has_given_up {
             return false;
         }
         if state.last_report.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {

@@ -41,7 +41,7 @@ pub enum Command {
     Balance(crate::balance::BalanceArguments),
     /// Mirror topics from another cluster with the same offsets, and switch over to them.
     Link(crate::link::Arguments),
-    /// Create, list, describe, alter, delete and undelete topics.
+    /// Create, list, describe, alter, trim, delete and undelete topics.
     #[command(alias = "topic")]
     Topics(crate::topics::Arguments),
     /// Write records from files or standard input to a topic.
@@ -53,6 +53,12 @@ pub enum Command {
     Groups(short::groups::Arguments),
     /// List the connected clients, with their rates and errors.
     Clients(short::clients::Arguments),
+    /// Create, list and delete users with passwords.
+    #[command(alias = "user")]
+    Users(short::users::Arguments),
+    /// Grant, list and revoke permissions.
+    #[command(alias = "acl")]
+    Acls(short::acls::Arguments),
     /// Create and inspect job queues, and retry their failed jobs.
     #[command(alias = "queue")]
     Queues(short::queues::Arguments),
@@ -80,7 +86,7 @@ pub enum Command {
     Quarantine(crate::quarantine::Arguments),
     /// Give up corrupt records that have no intact copy, so that consumers can continue.
     SkipCorrupt(crate::skip_corrupt::Arguments),
-    /// Check, compare, register, list and show schemas in Avro, Protobuf or JSON Schema.
+    /// Check, register, show and delete schemas in Avro, Protobuf or JSON Schema.
     Schemas(crate::schemas::SchemasArguments),
     /// Entry points for the Helm chart's pods.
     #[command(subcommand, hide = true)]

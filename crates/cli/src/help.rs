@@ -7,7 +7,10 @@ use raftsman_settings::syntax::similar;
 
 /// Raftsman's own commands by task. All other commands are Kafka's tools.
 const TASKS: [(&str, &[&str]); 5] = [
-    ("Everyday work", &["topics", "produce", "consume", "groups", "clients", "queues", "schemas", "apply", "export"]),
+    (
+        "Everyday work",
+        &["topics", "produce", "consume", "groups", "clients", "queues", "schemas", "users", "acls", "apply", "export"],
+    ),
     ("Run a cluster", &["cluster", "server", "secure", "demo"]),
     ("Operate and migrate", &["health", "docs", "maintenance", "balance", "verify", "link", "takeover"]),
     ("Recover", &["restore", "quarantine", "quorum", "resume-deletion", "skip-corrupt"]),
@@ -43,7 +46,7 @@ const GUESSES: [(&[&str], &str); 17] = [
     (&["schema", "registry", "subjects"], "schemas"),
     (&["client", "connections", "producers", "top", "who"], "clients"),
     (&["context"], "profile"),
-    (&["user", "users", "quotas"], "kafka-configs"),
+    (&["quotas"], "kafka-configs"),
     (&["rebalance", "drain", "decommission"], "balance"),
     (&["man", "runbook", "alert", "alerts", "troubleshoot"], "docs"),
     (&["backup"], "restore"),
@@ -56,15 +59,16 @@ pub fn with_overview(root: Command) -> Command {
     kafkas.sort_unstable();
     let style = root.get_styles().get_header();
     let mut template = "{about}\n\n{usage-heading} {usage}\n".to_owned();
-    for (task, names) in TASKS.into_iter().chain([("Kafka's tools, with Kafka's flags and output", &kafkas[..])]) {
+    for (task, names) in TASKS {
         template += &format!("\n{style}{task}:{style:#}\n");
         let width = names.iter().map(|name| name.len()).max().unwrap_or_default();
         for command in names.iter().filter_map(|name| root.find_subcommand(name)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            let about = about.split(", as kafka-").next().unwrap_or_default();
             template += &format!("  {:width$}  {about}\n", command.get_name());
         }
     }
+    template += &format!("\n{style}Kafka's tools, with Kafka's flags and output, and --profile:{style:#}\n");
+    kafkas.chunks(3).for_each(|names| template += &format!("  {}\n", names.join(", ")));
     template += &format!("\n{style}Learn more:{style:#}\n  help  Explain a command, as in `raftsman help topics`\n");
     template += &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}");
     root.help_template(template).after_help(EXAMPLES)
@@ -117,10 +121,10 @@ mod tests {
             ("raftsman status", "raftsman health?"),
             ("raftsman version", "raftsman --version?"),
             ("raftsman producer", "raftsman produce?"),
-            ("raftsman acl", "raftsman kafka-acls?"),
+            ("raftsman configs", "raftsman kafka-configs?"),
             ("raftsman topic consume", "raftsman consume?"),
             ("raftsman topics craete", "mean create?"),
-            ("raftsman groups show", "list, describe, history, reset, delete"),
+            ("raftsman groups show", "list, describe, history, reset, delete-offsets, delete"),
         ] {
             let words = Vec::from_iter(line.split(' ').map(OsString::from));
             let message = unknown_command(&root, &words, line.rsplit(' ').next().unwrap());

@@ -245,6 +245,9 @@ fn forgotten_flag(error: &clap::Error, tool: &str) -> Option<String> {
     let root = Arguments::command();
     let has_topic = root.find_subcommand(tool)?.get_arguments().any(|flag| flag.get_long() == Some("topic"));
     let is_name = error.kind() == ErrorKind::UnknownArgument && !word.starts_with('-');
+    if tool == "cluster" && ["health", "info", "status"].contains(&word.as_str()) {
+        return Some("`raftsman cluster` starts a cluster. To check one, run `raftsman health`.".to_owned());
+    }
     if is_name && tool == "cluster" {
         return Some(format!("If {word} is a command that runs tests: raftsman cluster --temporary -- {word}"));
     }

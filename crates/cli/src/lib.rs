@@ -12,6 +12,7 @@ mod extra_words;
 mod health;
 mod help;
 mod invocation;
+mod kafka_profile;
 mod kubernetes;
 mod link;
 mod maintenance;
@@ -54,6 +55,13 @@ pub fn main(pages: &[Page]) -> ExitCode {
 }
 
 fn start(words: &[OsString], pages: &[Page]) -> ExitCode {
+    let words = &match kafka_profile::expand(words) {
+        Ok(words) => words,
+        Err(failure) => {
+            complain!("{failure}");
+            return ExitCode::FAILURE;
+        }
+    };
     let matches = help::with_overview(extra_words::allow(Arguments::command())).try_get_matches_from(words);
     match matches.as_ref().map_or(Ok(None), extra_words::check) {
         Ok(warning) => warning.iter().for_each(|warning| complain!("{warning}")),
@@ -101,6 +109,8 @@ fn run(Arguments { log_level, command }: Arguments, pages: &[Page]) -> Result<Ex
         Command::Queues(command) => short::queues::run(&command),
         Command::Groups(command) => short::groups::run(&command),
         Command::Clients(command) => short::clients::run(&command),
+        Command::Users(command) => short::users::run(&command),
+        Command::Acls(command) => short::acls::run(&command),
         Command::Apply(command) => apply::run(&command),
         Command::Export(command) => export::run(&command),
         Command::Profile(command) => profiles::run(&command),

@@ -30,7 +30,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
   raftsman topics create orders -p 6 -r 3
   raftsman topics list --json
   raftsman topics describe orders
-  raftsman topics alter orders -c retention.ms=86400000
+  raftsman topics alter orders -c retention.ms=7d
+  raftsman topics trim orders --before -1d --dry-run
   raftsman topics delete orders
   raftsman topics undelete orders")]
 pub struct Arguments {

@@ -48,7 +48,7 @@ pub use close::CloseReason;
 pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
-pub use dial::{HttpClient, HttpError, HttpLimits};
+pub use dial::{HttpClient, HttpError, HttpLimits, Method};
 pub use dial::{OidcError, OidcProvider, Provider, ProviderTimeouts, TokenSource, TokenSupplier, secure_url};
 pub use dial::{SaslCredentials, Security, connect, connector, endpoint, join_host_port, resolve};
 pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseFuture};

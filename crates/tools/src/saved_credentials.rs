@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use raftsman_env::runtime::boxed;
 use raftsman_net::{OidcError, OidcProvider, SaslCredentials};
-use raftsman_sasl::{AccessToken, Discovery};
+use raftsman_sasl::{AccessToken, Discovery, ErrorResponse};
 use raftsman_settings::node;
 use raftsman_types::WallTime;
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,9 @@ impl Tokens {
     pub fn read(response: &[u8]) -> Result<Tokens, String> {
         let now = now_ms();
         let token = AccessToken::in_response(response, "sub", WallTime(now));
-        let token = token.map_err(|why| format!("the provider sent no usable token: {why}"))?;
+        let token = token.map_err(|why| {
+            format!("the provider sent no usable token: {why}{}", ErrorResponse::read(response, None, ""))
+        })?;
         let fields: Value = serde_json::from_slice(response).unwrap_or_default();
         if !fields["token_type"].as_str().is_some_and(|name| name.eq_ignore_ascii_case("Bearer")) {
             return Err("the provider's token_type is not Bearer".to_owned());

@@ -240,6 +240,24 @@ async fn uploads_have_a_checksum_only_where_it_is_required_and_request_the_encry
     }
 }
 
+#[tokio::test]
+async fn a_large_upload_that_is_cut_off_is_repeated_with_a_checksum() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let settings = format!("{S3} .endpoint=http://{}", listener.local_addr().unwrap());
+    const BYTES: usize = 20 << 20;
+    std::thread::spawn(move || -> io::Result<()> {
+        loop {
+            let (mut stream, mut head) = (BufReader::new(listener.accept()?.0), String::new());
+            while stream.read_line(&mut head)? > 2 {}
+            if head.contains("x-amz-checksum-sha256:") {
+                stream.read_exact(&mut vec![0; BYTES])?;
+                respond(stream.get_mut(), 200, "")?;
+            }
+        }
+    });
+    assert_eq!(open(&settings, "").unwrap().put("a/b", vec![vec![0; BYTES].into()]).await, Ok(()));
+}
+
 /// Each request takes longer than the 20 seconds for which it may stall.
 #[tokio::test]
 async fn slow_transfers_complete_and_stalled_ones_end() {

@@ -13,10 +13,10 @@ struct Shape {
     claims: &'static str,
     /// What the manual asks for, without the prefix `sasl.oauthbearer.`.
     settings: &'static str,
-    login_flags: &'static str,
+    flags: &'static str,
 }
 
-const PLAIN: Shape = Shape { quirk: Quirk::None, claims: r#"{"groups": ["staff"]}"#, settings: "", login_flags: "" };
+const PLAIN: Shape = Shape { quirk: Quirk::None, claims: r#"{"groups": ["staff"]}"#, settings: "", flags: "" };
 
 macro_rules! shapes {
     ($($provider:ident: $shape:expr,)*) => {
@@ -40,13 +40,13 @@ shapes! {
         quirk: Quirk::ScopeAtRenewal,
         claims: r#"{"roles": ["staff"], "oid": "ann"}"#,
         settings: "groups.claim.name=roles sub.claim.name=oid",
-        login_flags: " --scope api://kafka/use,offline_access",
+        flags: " --scope api://kafka/use,offline_access",
     },
     auth0: Shape {
         quirk: Quirk::Audience,
         claims: r#"{"https://example.com/groups": ["staff"]}"#,
         settings: "groups.claim.name=https://example.com/groups",
-        login_flags: " --audience kafka",
+        flags: " --audience kafka",
     },
     cognito: Shape {
         claims: r#"{"cognito:groups": ["staff"], "aud": null}"#,
@@ -106,7 +106,7 @@ impl Rig {
     }
 
     /// Makes the next command fetch a new token.
-    fn expire_login(&self) {
+    fn expire_token(&self) {
         let path = self.home.path().join("raftsman/profiles/work.login");
         let mut saved: Value = serde_json::from_slice(&std::fs::read(&path).expect("it exists")).expect("it is JSON");
         saved["tokens"] =
@@ -146,10 +146,10 @@ fn bearer(provider: &MockProvider) -> String {
 fn check_every_path(shape: &Shape) {
     let rig = Rig::prepare(shape).start();
     let has_group = shape.claims.contains("staff");
-    let login = rig.log_in(shape.login_flags).expect("the login succeeds");
-    let groups = login.split_once("Principal: User:ann\nGroups: ").unwrap_or_else(|| panic!("{login}")).1;
-    assert!(groups.contains(if has_group { "staff" } else { "unknown" }), "{login}");
-    rig.expire_login();
+    let printed = rig.log_in(shape.flags).expect("the login succeeds");
+    let groups = printed.split_once("Principal: User:ann\nGroups: ").unwrap_or_else(|| panic!("{printed}")).1;
+    assert!(groups.contains(if has_group { "staff" } else { "unknown" }), "{printed}");
+    rig.expire_token();
     let (session, bearer) = (rig.sign_on(), bearer(&rig.provider));
     for (topic, is_allowed) in [("open", true), ("team", has_group), ("salaries", false)] {
         let subject = format!("/subjects/{topic}-value/versions");
@@ -190,7 +190,7 @@ fn the_console_applies_every_deny_if_user_info_fails() {
 }
 
 #[test]
-fn login_fails_unless_the_cluster_accepts_the_token() {
+fn logging_in_fails_unless_the_cluster_accepts_the_token() {
     let mut rig = Rig::prepare(&Shape { quirk: Quirk::Audience, ..PLAIN }).start();
     rig.log_in(" --audience kafka").unwrap();
     let error = rig.log_in(" --audience=").unwrap_err();
@@ -224,7 +224,7 @@ fn a_new_key_is_accepted_at_once_and_an_outage_affects_only_its_own_provider() {
     rotate("second");
     assert_eq!([&rig.provider, &other].map(|provider| rig.write_in_console(&bearer(provider), "open")), [200, 503]);
     rotate("third");
-    rig.expire_login();
+    rig.expire_token();
     rig.run("topics list").unwrap();
     assert!(rig.cluster.nodes[0].lines_with(&["login failed", "PLAINTEXT"]).is_empty());
 }

@@ -23,7 +23,7 @@ pub struct Arguments {
     /// An alert, a heading, or a page and optionally one of its headings. The default is the table of contents.
     #[arg(value_name = "NAME")]
     words: Vec<String>,
-    /// Print the lines that contain this text, ignoring case.
+    /// Print the lines that contain all these words, ignoring case.
     #[arg(short, long, value_name = "TEXT", conflicts_with = "words", allow_hyphen_values = true)]
     search: Option<String>,
 }
@@ -54,6 +54,9 @@ fn look_up(pages: &[Page], query: &str) -> Result<String, Failure> {
     if !sections.is_empty() {
         return Ok(sections.join("\n"));
     }
+    if let Some(found) = search(pages, query).ok().filter(|_| page.is_none()) {
+        return Ok(format!("No page or section is named {query}. These lines mention it:\n{found}"));
+    }
     let headings = pages.iter().flat_map(Page::lines).map(|line| line.heading);
     let mut names = Vec::from_iter(pages.iter().map(Page::name).chain(headings));
     names.dedup();
@@ -71,7 +74,9 @@ fn search(pages: &[Page], text: &str) -> Result<String, Failure> {
     let mut found = String::new();
     for page in pages {
         let mut heading = None;
-        for line in page.lines().filter(|line| line.text.to_lowercase().contains(&wanted)) {
+        for line in
+            page.lines().filter(|line| wanted.split_whitespace().all(|word| line.text.to_lowercase().contains(word)))
+        {
             if heading.replace(line.heading) != Some(line.heading) {
                 found += &format!("\n{}\n", page.command(line.heading));
             }

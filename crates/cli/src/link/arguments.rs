@@ -154,7 +154,7 @@ pub struct Create {
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
     #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
     pub throttle: Option<i64>,
-    /// Do not ask before removing a pattern from an existing link.
+    /// Do not ask before removing an option from an existing link.
     #[arg(short, long)]
     pub yes: bool,
 }

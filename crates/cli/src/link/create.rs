@@ -79,7 +79,7 @@ fn redacted(failure: Failure, redaction: &Redaction) -> Failure {
     if message == failure.to_string() { failure } else { Failure::Message(message) }
 }
 
-/// Names the patterns that change, and asks if one was omitted.
+/// Names the options that change, and asks if one was omitted.
 fn confirm_scope(link: &DescribedLink, request: &AlterLinkRequest, is_confirmed: bool) -> Result<(), Failure> {
     let patterns = [
         ("--topics", &link.topic_pattern, &request.topic_pattern),
@@ -92,9 +92,23 @@ fn confirm_scope(link: &DescribedLink, request: &AlterLinkRequest, is_confirmed:
         say!("Note: this command replaces {flag} '{before}'.");
         is_widened |= after.is_empty();
     }
-    if !is_widened {
+    let throttle = format!("--throttle {}", link.bytes_per_second);
+    let options = [
+        (throttle.as_str(), link.bytes_per_second > 0, request.bytes_per_second > 0),
+        ("--acls", link.copies_acls, request.copies_acls),
+        ("--quotas", link.copies_quotas, request.copies_quotas),
+        ("--no-schemas", link.skips_schemas, request.skips_schemas),
+    ];
+    let dropped = Vec::from_iter(options.iter().filter(|(_, before, after)| *before && !after).map(|(flag, ..)| *flag));
+    if !dropped.is_empty() {
+        say!("Warning: this command removes {}. Repeat the options that the link should keep.", dropped.join(", "));
+    }
+    if is_widened {
+        say!(
+            "Warning: an omitted pattern no longer limits the link. `raftsman link update` changes only the credentials."
+        );
+    } else if dropped.is_empty() {
         return Ok(());
     }
-    say!("Warning: an omitted pattern no longer limits the link. `raftsman link update` changes only the credentials.");
     confirm(is_confirmed || request.validate_only, &format!("Replace all options of link {}", link.name))
 }

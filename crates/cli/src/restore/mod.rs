@@ -27,8 +27,9 @@ use raftsman_config::resolve_placeholders;
 use raftsman_metadata::StaticSettings;
 use raftsman_settings::node;
 use raftsman_tools::addressing::ClusterArguments;
+use raftsman_tools::declarative::setting_with_units;
 use raftsman_tools::failure::Failure;
-use raftsman_tools::kafka::{block_on, key_value, parse_datetime, read_values};
+use raftsman_tools::kafka::{block_on, parse_datetime, read_values};
 use raftsman_tools::output::{complain, count, say};
 use raftsman_types::is_internal_topic;
 
@@ -65,7 +66,7 @@ pub struct RestoreArguments {
     #[arg(long, value_name = "TIME", value_parser = time)]
     as_of: Option<i64>,
     /// A setting for the restored topics, such as retention.ms=-1. May be repeated.
-    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = setting_with_units)]
     configs: Vec<(String, String)>,
     /// Allow restoring a backup with ACLs into an unsecured cluster, where all clients can read the
     /// records.

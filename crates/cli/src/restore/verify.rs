@@ -47,9 +47,7 @@ pub(super) async fn verify(bucket: &ObjectBucket, arguments: &RestoreArguments) 
     }
     if unverified > 0 {
         let topics = count(unverified, "topic");
-        return Err(Failure::Message(format!(
-            "Requests to the store failed, so {topics} could not be verified. Try again."
-        )));
+        return Err(Failure::Message(format!("Requests to the store failed, so {topics} could not be verified.")));
     }
     say!("Verified {} with {bytes} bytes.", count(topics, "topic"));
     Ok(())

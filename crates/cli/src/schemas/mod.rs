@@ -1,7 +1,9 @@
 //! `raftsman schemas`: checks and compares files with schemas by a registry's rules, and in
 //! `remote` works with a registry.
 
+mod imports;
 mod remote;
+mod subjects;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -9,6 +11,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use raftsman_schemas::registry::{Level, Reference, Subject};
 use raftsman_schemas::{Format, Import, Incompatibility, InvalidSchema, Schema};
+use raftsman_tools::dialog::Format as Output;
 use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::block_on;
 use raftsman_tools::output::{complain, say};
@@ -25,6 +28,8 @@ const NO_RESPONSE: u8 = 2;
   raftsman schemas register order.avsc --subject orders-value
   raftsman schemas check order.avsc --subject orders-value
   raftsman schemas show orders-value
+  raftsman schemas compatibility orders-value --set NONE
+  raftsman schemas delete orders-value
 
 Exit code: 0 on success, 1 if a check fails or the registry has no such schema, 2 on other errors.")]
 pub struct SchemasArguments {
@@ -42,6 +47,9 @@ pub struct SchemasArguments {
     /// latest. May be repeated.
     #[arg(long, global = true, value_name = "[NAME=]SUBJECT[@VERSION]", value_parser = remote::reference)]
     registered: Vec<Reference>,
+    /// Print JSON. `check` and `compare` have only their text and exit code.
+    #[arg(long, global = true)]
+    json: bool,
     #[command(flatten)]
     registry: RegistryArguments,
 }
@@ -74,6 +82,10 @@ enum Action {
         /// Have the registry store the schema in its normal form.
         #[arg(long)]
         normalize: bool,
+        /// Where a Protobuf file's imports are [default: its directory]. Those that --registered does not name are
+        /// registered first, with their paths as subjects.
+        #[arg(short = 'I', long, value_name = "DIRECTORY")]
+        import_path: Vec<PathBuf>,
         file: PathBuf,
     },
     /// Print the registry's subjects, or the versions of one.
@@ -93,6 +105,10 @@ enum Action {
         #[arg(long)]
         id: Option<i32>,
     },
+    /// Delete a subject, or one of its versions. Existing records stay readable.
+    Delete(subjects::Delete),
+    /// Show or set which changes a subject accepts.
+    Compatibility(subjects::Compatibility),
 }
 
 fn format(name: &str) -> Result<Format, &'static str> {
@@ -116,7 +132,7 @@ pub fn run(arguments: &SchemasArguments) -> ExitCode {
 }
 
 fn reject_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
-    let SchemasArguments { action, format, references, registered, registry } = arguments;
+    let SchemasArguments { action, format, references, registered, registry, json } = arguments;
     let why = match action {
         Action::Check { subject: None, .. } | Action::Compare { .. }
             if registry.are_given() || !registered.is_empty() =>
@@ -127,7 +143,10 @@ fn reject_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
             "a registry needs references to its own subjects: register the file of --reference, and name it with \
              --registered NAME=SUBJECT"
         }
-        Action::List { .. } | Action::Show { .. } if format.is_some() || references.len() + registered.len() > 0 => {
+        Action::Check { .. } | Action::Compare { .. } if *json => "check and compare have no --json; use the exit code",
+        Action::List { .. } | Action::Show { .. } | Action::Delete(_) | Action::Compatibility(_)
+            if format.is_some() || references.len() + registered.len() > 0 =>
+        {
             "--format, --reference and --registered describe files, and this reads none"
         }
         _ => return Ok(()),
@@ -136,7 +155,8 @@ fn reject_idle_flags(arguments: &SchemasArguments) -> Result<(), Failure> {
 }
 
 fn respond(arguments: &SchemasArguments) -> Result<bool, Failure> {
-    let SchemasArguments { action, format, registered, registry, .. } = arguments;
+    let SchemasArguments { action, format, registered, registry, json, .. } = arguments;
+    let output = Output { json: *json };
     block_on(async {
         match action {
             Action::Check { subject: None, files } => check(&Parser::new(arguments)?, files),
@@ -145,14 +165,20 @@ fn respond(arguments: &SchemasArguments) -> Result<bool, Failure> {
                 let client = registry.client().await?;
                 Destination::new(&client, subject, registered, *format).await?.check(files).await
             }
-            Action::Register { subject, normalize, file } => {
+            Action::Register { subject, normalize, import_path, file } => {
                 let client = registry.client().await?;
-                Destination::new(&client, subject, registered, *format).await?.register(file, *normalize).await
+                let mut destination = Destination::new(&client, subject, registered, *format).await?;
+                Ok(destination.register_imports(file, import_path).await?
+                    && destination.register(file, *normalize, output).await?)
             }
-            Action::List { subject } => remote::list(&registry.client().await?, subject.as_ref()).await,
+            Action::List { subject } => remote::list(&registry.client().await?, subject.as_ref(), output).await,
             Action::Show { subject, number, id } => {
                 let subject = subject.clone().unwrap_or_default();
-                remote::show(&registry.client().await?, &subject, number.unwrap_or(LATEST), *id).await
+                remote::show(&registry.client().await?, &subject, number.unwrap_or(LATEST), *id, output).await
+            }
+            Action::Delete(arguments) => subjects::delete(&registry.client().await?, arguments, output).await,
+            Action::Compatibility(arguments) => {
+                subjects::compatibility(&registry.client().await?, arguments, output).await
             }
         }
     })

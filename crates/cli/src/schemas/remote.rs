@@ -11,12 +11,13 @@ use raftsman_tools::failure::Failure;
 use raftsman_tools::kafka::{ConnectionArguments, Properties, key_value, read_values, servers};
 use raftsman_tools::output::{complain, say};
 use raftsman_tools::schema_registry::{Definition, LATEST, RegistryClient, RegistryError, URL, read_schema_file};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::Parser;
+use super::{Output, Parser, format_of, imports};
 
 /// The codes with which a registry rejects a schema as incompatible or invalid.
-const REJECTED_SCHEMA: [u64; 3] = [409, 40901, 42201];
+const REJECTED_SCHEMA: [u64; 3] = [409, 40901, INVALID_SCHEMA];
+const INVALID_SCHEMA: u64 = 42201;
 
 #[derive(Debug, Args)]
 pub struct RegistryArguments {
@@ -54,7 +55,7 @@ impl RegistryArguments {
             ..ConnectionArguments::default()
         };
         let cluster = ClusterArguments { connection, profile: self.profile.clone() };
-        if self.profile.is_none() && properties.get(URL).is_some_and(|urls| !cluster.has_login_for(urls)) {
+        if self.profile.is_none() && properties.get(URL).is_some_and(|urls| !cluster.has_token_for(urls)) {
             let client = RegistryClient::new(&properties)?;
             properties.warn_of_unused("the registry's client");
             return Ok(client);
@@ -88,7 +89,7 @@ pub fn reference(text: &str) -> Result<Reference, &'static str> {
 }
 
 /// A missing subject, version or id is a no.
-fn unless_missing<T>(response: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
+pub fn unless_missing<T>(response: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
     match response {
         Err(error) if error.is_missing() => {
             complain!("{error}");
@@ -98,25 +99,48 @@ fn unless_missing<T>(response: Result<T, RegistryError>) -> Result<Option<T>, Fa
     }
 }
 
-pub async fn list(client: &RegistryClient, subject: Option<&Subject>) -> Result<bool, Failure> {
-    match subject {
-        None => client.subjects().await?.iter().for_each(|subject| say!("{subject}")),
+pub async fn list(client: &RegistryClient, subject: Option<&Subject>, output: Output) -> Result<bool, Failure> {
+    let names = match subject {
+        None => Vec::from_iter(client.subjects().await?.into_iter().map(Value::from)),
         Some(subject) => {
             let Some(versions) = unless_missing(client.versions(subject).await)? else { return Ok(false) };
-            versions.iter().for_each(|version| say!("{version}"));
+            versions.into_iter().map(Value::from).collect()
+        }
+    };
+    match output.json {
+        true => say!("{}", Output::json_line(&names.into())),
+        false => {
+            names.iter().for_each(|name| say!("{}", name.as_str().map_or_else(|| name.to_string(), str::to_owned)))
         }
     }
     Ok(true)
 }
 
 /// Only the schema's text goes to standard output, so that it can be saved as a file.
-pub async fn show(client: &RegistryClient, subject: &Subject, number: i32, id: Option<i32>) -> Result<bool, Failure> {
+pub async fn show(
+    client: &RegistryClient,
+    subject: &Subject,
+    number: i32,
+    id: Option<i32>,
+    output: Output,
+) -> Result<bool, Failure> {
     let found = match id {
-        Some(id) => client.schema(SchemaId::Id(id), subject).await.map(|stored| (format!("Id {id}"), stored)),
+        Some(id) => client.schema(SchemaId::Id(id), subject).await.map(|stored| (format!("Id {id}"), None, id, stored)),
         None => (client.version(subject, number).await)
-            .map(|(number, id, stored)| (format!("Version {number} of {subject}, id {id}"), stored)),
+            .map(|(number, id, stored)| (format!("Version {number} of {subject}, id {id}"), Some(number), id, stored)),
     };
-    let Some((title, stored)) = unless_missing(found)? else { return Ok(false) };
+    let Some((title, version, id, stored)) = unless_missing(found)? else { return Ok(false) };
+    if output.json {
+        let Definition { format, text, references, .. } = &stored.definition;
+        let references =
+            references.iter().map(|it| json!({ "name": it.name, "subject": it.subject, "version": it.version }));
+        let shown = json!({
+            "subject": Some(stored.subject.as_str()).filter(|name| !name.is_empty()), "version": version, "id": id,
+            "format": format.name(), "schema": text, "references": Vec::from_iter(references),
+        });
+        say!("{}", Output::json_line(&shown));
+        return Ok(true);
+    }
     complain!("{title}, {}", stored.definition.format.name());
     for Reference { name, subject, version } in &stored.definition.references {
         complain!("It refers to {name}={subject}@{version}");
@@ -157,12 +181,53 @@ impl<'a> Destination<'a> {
         Ok(schema.map(|schema| Definition { format: schema.format(), text, references, metadata: Value::Null }))
     }
 
-    pub async fn register(&self, path: &Path, normalize: bool) -> Result<bool, Failure> {
+    /// Registers the files that a Protobuf file imports and that no reference names yet, unless one is invalid.
+    pub async fn register_imports(&mut self, path: &Path, directories: &[PathBuf]) -> Result<bool, Failure> {
+        if self.parser.format.or_else(|| format_of(path)) != Some(Format::Protobuf) {
+            let why = "--import-path is only for Protobuf; --registered names other references";
+            return if directories.is_empty() { Ok(true) } else { Err(Failure::Usage(why.to_owned())) };
+        }
+        let text = read_schema_file(path)?;
+        if self.parser.parse_text(path, &text)?.is_ok() {
+            return Ok(true);
+        }
+        let beside = [path.parent().unwrap_or(path).to_owned()];
+        let is_known = |name: &str| self.parser.references.iter().any(|(known, _)| known == name);
+        let files = imports::find(&text, if directories.is_empty() { &beside } else { directories }, &is_known)?;
+        self.parser.references.extend(files.iter().cloned());
+        if self.read(path)?.is_none() {
+            complain!("--import-path names the directory of imported files, and --registered a subject that has one.");
+            return Ok(false);
+        }
+        let mut available = self.references.clone();
+        let references_of = |text: &str, available: &[Reference]| {
+            let names = imports::names_in(text);
+            Vec::from_iter(available.iter().filter(|it| names.contains(&it.name)).cloned())
+        };
+        for (name, text) in files {
+            let (subject, references) = (self.subject.resolve(&name), references_of(&text, &available));
+            let schema = Definition { format: Format::Protobuf, text, references, metadata: Value::Null };
+            if unless_rejected(Path::new(&name), self.client.register(&subject, &schema, false).await)?.is_none() {
+                return Ok(false);
+            }
+            let version = self.client.version_of(&subject, &schema).await?;
+            complain!("The import {name} is version {version} of {subject}.");
+            available.push(Reference { subject: name.clone(), name, version });
+        }
+        let added = references_of(&text, &available[self.references.len()..]);
+        self.references.extend(added);
+        Ok(true)
+    }
+
+    pub async fn register(&self, path: &Path, normalize: bool, output: Output) -> Result<bool, Failure> {
         let Some(schema) = self.read(path)? else { return Ok(false) };
         let Some(id) = unless_rejected(path, self.client.register(self.subject, &schema, normalize).await)? else {
             return Ok(false);
         };
-        say!("{} is registered under {} with id {id}.", path.display(), self.subject);
+        match output.json {
+            true => say!("{}", Output::json_line(&json!({ "subject": self.subject.as_str(), "id": id }))),
+            false => say!("{} is registered under {} with id {id}.", path.display(), self.subject),
+        }
         Ok(true)
     }
 
@@ -199,6 +264,9 @@ fn unless_rejected<T>(path: &Path, response: Result<T, RegistryError>) -> Result
     match response {
         Err(error) if error.code().is_some_and(|code| REJECTED_SCHEMA.contains(&code)) => {
             say!("{} is refused: {error}", path.display());
+            if error.code() != Some(INVALID_SCHEMA) {
+                complain!("To allow this change, see `raftsman schemas compatibility --help`.");
+            }
             Ok(None)
         }
         response => Ok(Some(response?)),

@@ -439,6 +439,7 @@ async fn fetch(
         max_bytes: options.max_bytes,
         isolation_level: i8::from(options.read_committed),
         session_epoch: -1,
+        ignores_delay: options.ignores_delay,
         topics: topics
             .into_iter()
             .map(|(topic, partitions)| FetchTopic {

@@ -53,6 +53,8 @@ pub struct ConsumerOptions {
     pub offset_reset: OffsetReset,
     /// Whether to read only up to the last stable offset (`isolation.level=read_committed`).
     pub read_committed: bool,
+    /// Whether to read the records that `delivery.delay.ms` still holds back (Raftsman extension).
+    pub ignores_delay: bool,
 }
 
 impl Default for ConsumerOptions {
@@ -64,6 +66,7 @@ impl Default for ConsumerOptions {
             partition_max_bytes: 1 << 20,
             offset_reset: OffsetReset::default(),
             read_committed: false,
+            ignores_delay: false,
         }
     }
 }

@@ -152,7 +152,7 @@ kinds! {
         page: "security/identity-provider",
     }
     GROUPS_OPTIONAL = Warning "groups-optional" "A token without groups escapes a group's DENY" {
-        line: Advice,
+        line: Each("Warning"),
         remedy: "Set `sasl.oauthbearer.groups.unknown.if.missing=true` on all nodes",
         page: "security/identity-provider",
     }

@@ -8,7 +8,8 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bytes::Bytes;
-use hyper::{Method, StatusCode, Uri};
+pub use hyper::Method;
+use hyper::{StatusCode, Uri};
 use raftsman_env::runtime::BoxFuture;
 use raftsman_env::time::{sleep, timeout};
 use raftsman_tls::{ClientTls, Side, TlsSettings, explain_io};
@@ -122,7 +123,8 @@ impl HttpClient {
         self.request(Method::DELETE, below, headers, None)
     }
 
-    fn request<'a>(
+    /// Like [`send`](Self::send), with any method.
+    pub fn request<'a>(
         &'a self,
         method: Method,
         below: &'a str,

@@ -24,7 +24,7 @@ use tower::{Service, service_fn};
 
 pub use self::auth::{SaslCredentials, TokenSupplier};
 use self::dialer::DIALER;
-pub use self::http::{HttpClient, HttpError, HttpLimits};
+pub use self::http::{HttpClient, HttpError, HttpLimits, Method};
 pub use self::oidc::{OidcError, OidcProvider, secure_url};
 pub(crate) use self::provider::ProviderError;
 pub use self::provider::{Provider, ProviderTimeouts};

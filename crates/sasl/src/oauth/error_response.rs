@@ -34,7 +34,10 @@ impl ErrorResponse {
             code.len() <= MAX_CODE_BYTES && code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
         };
         let one_line = |text: &str| {
-            let words = text.split(|it: char| it.is_control() || it.is_whitespace()).filter(|word| !word.is_empty());
+            let reverses_direction = |it: char| matches!(it, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+            let words = text
+                .split(|it: char| it.is_control() || it.is_whitespace() || reverses_direction(it))
+                .filter(|word| !word.is_empty());
             Vec::from_iter(words).join(" ").chars().take(MAX_DESCRIPTION_CHARS).collect::<String>()
         };
         ErrorResponse {

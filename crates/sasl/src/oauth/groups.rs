@@ -14,7 +14,7 @@ const MAX_GROUPS_BYTES: usize = 28_000;
 pub struct GroupsClaim {
     /// A claim's name, followed by the names of nested fields.
     path: Vec<String>,
-    /// Separates the names in a claim that is one string.
+    /// Separates the names within a string.
     delimiter: Option<String>,
     /// Whether a user may be in any group if the claim is missing. A client can often cause that by omitting a scope.
     pub is_unknown_if_missing: bool,
@@ -47,20 +47,19 @@ impl GroupsClaim {
     }
 
     pub(super) fn read(&self, claims: &Map<String, Value>) -> Result<UserGroups, String> {
-        let split: Vec<Value>;
-        let values = match (self.find(claims)?, &self.delimiter) {
-            (None | Some(Value::Null), _) if self.is_unknown_if_missing => return Ok(UserGroups::UNKNOWN),
+        let values = match self.find(claims)? {
+            None | Some(Value::Null) if self.is_unknown_if_missing => return Ok(UserGroups::UNKNOWN),
             // Providers omit the claim for a user without groups.
-            (None | Some(Value::Null), _) => return Ok(UserGroups::NONE),
-            (Some(Value::Array(values)), _) => values.as_slice(),
-            (Some(Value::String(text)), Some(delimiter)) => {
-                split = text.split(delimiter).map(str::trim).filter(|name| !name.is_empty()).map(Value::from).collect();
-                &split
-            }
-            (Some(value), _) => std::slice::from_ref(value),
+            None | Some(Value::Null) => return Ok(UserGroups::NONE),
+            Some(Value::Array(values)) => values.as_slice(),
+            Some(value) => std::slice::from_ref(value),
         };
         let name = |value: &Value| value.as_str().filter(|name| !name.contains(char::is_control)).map(str::to_owned);
-        let names: Vec<String> = values.iter().map(name).collect::<Option<_>>().ok_or_else(|| self.malformed())?;
+        let mut names: Vec<String> = values.iter().map(name).collect::<Option<_>>().ok_or_else(|| self.malformed())?;
+        if let Some(delimiter) = &self.delimiter {
+            let parts = names.iter().flat_map(|text| text.split(delimiter)).map(str::trim);
+            names = parts.filter(|name| !name.is_empty()).map(str::to_owned).collect();
+        }
         let bytes: usize = names.iter().map(String::len).sum();
         if names.len() > MAX_GROUPS || bytes > MAX_GROUPS_BYTES {
             return Err(format!(

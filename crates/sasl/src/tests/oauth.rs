@@ -214,7 +214,8 @@ fn an_unverified_email_address_is_no_user_name() {
     };
     let is_accepted = |verified: Value| {
         let claims = json!({"aud": "console", "nonce": "n", "email": "a@b", "email_verified": verified});
-        rules.check(&token(json!({}), claims), "n", &keys(json!({})).unwrap(), NOW).is_ok()
+        let token = token(json!({}), claims);
+        rules.verify(&token, "n", &keys(json!({})).unwrap(), NOW).and_then(|it| it.identify(NOW)).is_ok()
     };
     assert_eq!([json!(true), json!(false), json!("false")].map(is_accepted), [true, false, false]);
 }

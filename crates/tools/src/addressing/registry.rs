@@ -15,10 +15,10 @@ use crate::schema_registry::{RegistryClient, URL, inherit_sasl_credentials};
 
 impl ClusterArguments {
     /// Whether the selected profile has a login whose token may be sent to the registry at `urls`.
-    pub fn has_login_for(&self, urls: &str) -> bool {
+    pub fn has_token_for(&self, urls: &str) -> bool {
         let profile = self.resolve().ok().filter(|target| target.connection.is_profile);
         let values = profile.and_then(|target| read_values(target.connection.command_config.as_deref(), &[]).ok());
-        values.is_some_and(|values| is_login_for(&Properties::new(values), urls))
+        values.is_some_and(|values| is_token_for(&Properties::new(values), urls))
     }
 }
 
@@ -35,7 +35,7 @@ impl Target {
         let mut file = self.connection.command_config.as_deref();
         // The credentials of a profile are not meant for another registry.
         if let Some(urls) = named.filter(|_| self.origin == Origin::SelectedProfile && self.connection.is_profile)
-            && !is_login_for(&Properties::new(read_values(file, &[])?), urls)
+            && !is_token_for(&Properties::new(read_values(file, &[])?), urls)
         {
             file = None;
         }
@@ -67,7 +67,7 @@ impl Target {
 }
 
 /// Whether the profile has a login, and names the hosts of all `urls` as those of its brokers or its registry.
-fn is_login_for(profile: &Properties, urls: &str) -> bool {
+fn is_token_for(profile: &Properties, urls: &str) -> bool {
     let own = Vec::from_iter(["bootstrap.servers", URL].iter().filter_map(|key| profile.get(key)).flat_map(hosts_in));
     profile.get(CREDENTIALS_FILE).is_some() && hosts_in(urls).all(|host| own.contains(&host))
 }
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_token_of_a_login_goes_only_to_the_hosts_of_its_profile() {
+    fn a_saved_token_goes_only_to_the_hosts_of_its_profile() {
         let profile = [("bootstrap.servers", "a:9092,b:9092"), (URL, "https://schemas/"), (CREDENTIALS_FILE, "f")];
         for (urls, expected) in [
             ("https://B:8081/", true),
@@ -143,9 +143,9 @@ mod tests {
             ("https://a:8081@other/", false),
             ("https://a.other", false),
         ] {
-            assert_eq!(is_login_for(&Properties::of(&profile), urls), expected, "{urls}");
+            assert_eq!(is_token_for(&Properties::of(&profile), urls), expected, "{urls}");
         }
-        assert!(!is_login_for(&Properties::of(&profile[..2]), "https://a"));
+        assert!(!is_token_for(&Properties::of(&profile[..2]), "https://a"));
     }
 
     #[test]

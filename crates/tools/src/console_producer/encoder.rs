@@ -56,14 +56,15 @@ impl Encoder {
     }
 
     /// Encodes the console's notation with the latest versions of the topic's subjects. A key or value
-    /// without a subject stays as it is.
+    /// without a subject stays as it is. `value_subject` replaces the topic's.
     pub async fn with_latest_schemas(
         client: RegistryClient,
         topic: &Arc<str>,
         has_keys: bool,
+        value_subject: Option<&Subject>,
     ) -> Result<Encoder, Failure> {
-        let value = PartEncoder::latest(&client, topic, Part::Value).await?;
-        let key = if has_keys { PartEncoder::latest(&client, topic, Part::Key).await? } else { None };
+        let value = PartEncoder::latest(&client, topic, Part::Value, value_subject).await?;
+        let key = if has_keys { PartEncoder::latest(&client, topic, Part::Key, None).await? } else { None };
         let key = key.map_or(Keys::Plain(|text| Some(text.to_vec())), |key| Keys::WithSchema(Box::new(key)));
         Ok(Encoder { client, key, value })
     }
@@ -216,10 +217,16 @@ impl PartEncoder {
     }
 
     /// `None` if the topic has no subject for this part.
-    async fn latest(client: &RegistryClient, topic: &Arc<str>, part: Part) -> Result<Option<PartEncoder>, Failure> {
+    async fn latest(
+        client: &RegistryClient,
+        topic: &Arc<str>,
+        part: Part,
+        named: Option<&Subject>,
+    ) -> Result<Option<PartEncoder>, Failure> {
+        // `encode` finds the writer under this name.
         let subject = topic_subject(topic, part);
-        let (_, id, stored) = match client.version(&subject, LATEST).await {
-            Err(error) if error.is_missing() => return Ok(None),
+        let (_, id, stored) = match client.version(named.unwrap_or(&subject), LATEST).await {
+            Err(error) if error.is_missing() && named.is_none() => return Ok(None),
             latest => latest?,
         };
         Ok(Some(PartEncoder {

@@ -251,7 +251,7 @@ fn rejection(item: &[Change], error: ClientError) -> Rejection {
     Rejection { problem: Problem { subject: Some(item[0].subject.clone()), key, message }, is_denied }
 }
 
-fn creation(acl: &Acl) -> AclCreation {
+pub(crate) fn creation(acl: &Acl) -> AclCreation {
     AclCreation {
         resource_type: acl.resource_type.code(),
         resource_name: Str::copy_from(&acl.name),
@@ -264,7 +264,7 @@ fn creation(acl: &Acl) -> AclCreation {
 }
 
 /// Matches only this ACL.
-fn filter(acl: &Acl) -> DeleteAclsFilter {
+pub(crate) fn filter(acl: &Acl) -> DeleteAclsFilter {
     DeleteAclsFilter {
         resource_type_filter: acl.resource_type.code(),
         resource_name_filter: Some(Str::copy_from(&acl.name)),

@@ -24,3 +24,8 @@ mod state;
 mod tests;
 mod values;
 mod yaml;
+
+pub(crate) use execute::{creation as acl_creation, filter as acl_filter};
+pub(crate) use read::known_acl;
+pub(crate) use spec::{Subject, operation_name, resource_key};
+pub use values::setting_with_units;

@@ -361,7 +361,7 @@ fn distinct(counts: &[usize]) -> BTreeSet<usize> {
     distinct
 }
 
-fn known_acl(acl: &AclCreation) -> Option<Acl> {
+pub(crate) fn known_acl(acl: &AclCreation) -> Option<Acl> {
     Some(Acl {
         principal: acl.principal.as_str().into(),
         resource_type: ResourceType::from_code(acl.resource_type)?,

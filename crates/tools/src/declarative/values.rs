@@ -8,6 +8,7 @@ use raftsman_schemas::readable::age_ms;
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{ConfigKey, ConfigKind, GroupSettings, TopicConfig, group, retention, topic};
 
+use crate::kafka::key_value;
 use crate::units;
 
 /// Floating point represents all smaller integers exactly.
@@ -88,6 +89,15 @@ impl Scope {
         };
         a == b || (self.key(name).is_none() && is_same_literal())
     }
+}
+
+/// Reads `KEY=VALUE` of a topic or group from a flag, and converts a duration or size. Other values stay as they are.
+pub fn setting_with_units(text: &str) -> Result<(String, String), String> {
+    let (key, value) = key_value(text)?;
+    let kind = TopicConfig::key(&key).or_else(|| GroupSettings::key(&key)).map(|it| it.kind);
+    let is_integer = matches!(kind, Some(ConfigKind::Int { .. } | ConfigKind::IntOr { .. } | ConfigKind::Long { .. }));
+    let converted = with_unit(&key, &value).ok().filter(|_| is_integer && value.ends_with(char::is_alphabetic));
+    Ok((key, converted.map_or(value, |number| number.to_string())))
 }
 
 /// Converts a duration or size to the unit with which the setting's name ends.

@@ -76,6 +76,7 @@ impl ClientProperties {
             partition_max_bytes: self.number("max.partition.fetch.bytes")?.unwrap_or(defaults.partition_max_bytes),
             offset_reset: self.parsed("auto.offset.reset", resets, offset_reset)?.unwrap_or(defaults.offset_reset),
             read_committed: read_committed.unwrap_or(defaults.read_committed),
+            ..defaults
         })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use raftsman_net::Method;
 use raftsman_schemas::registry::wire::SchemaId;
 use raftsman_schemas::registry::{Reference, Subject};
 use raftsman_schemas::{Format, Import, MAX_SCHEMA_BYTES, Schema};
@@ -194,6 +195,34 @@ impl RegistryClient {
         self.submit(format!("/subjects/{}", encoded(subject)), schema, normalize).await
     }
 
+    /// The number of the subject's version that has this schema.
+    pub async fn version_of(&self, subject: &Subject, schema: &Definition) -> Result<i32, RegistryError> {
+        whole(&self.servers.ask(&format!("/subjects/{}", encoded(subject)), Some(&schema.to_json())).await?, "version")
+    }
+
+    /// Deletes a version, or else all of them. A permanent deletion must follow a soft one.
+    pub async fn delete(
+        &self,
+        subject: &Subject,
+        version: Option<i32>,
+        is_permanent: bool,
+    ) -> Result<(), RegistryError> {
+        let version = version.map(|number| format!("/versions/{number}")).unwrap_or_default();
+        let path = format!("/subjects/{}{version}?permanent={is_permanent}", encoded(subject));
+        self.servers.request(Method::DELETE, &path, None).await.map(drop)
+    }
+
+    /// The compatibility level that applies to a subject, or else the registry's default.
+    pub async fn compatibility(&self, subject: Option<&Subject>) -> Result<String, RegistryError> {
+        let response = self.servers.ask(&format!("{}?defaultToGlobal=true", config_path(subject)), None).await?;
+        response["compatibilityLevel"].as_str().map(str::to_owned).ok_or_else(|| lacks("a compatibility level"))
+    }
+
+    pub async fn set_compatibility(&self, subject: Option<&Subject>, level: &str) -> Result<(), RegistryError> {
+        let body = json!({ "compatibility": level });
+        self.servers.request(Method::PUT, &config_path(subject), Some(&body)).await.map(drop)
+    }
+
     async fn submit(&self, path: String, schema: &Definition, normalize: bool) -> Result<i32, RegistryError> {
         let path = path + if normalize { "?normalize=true" } else { "" };
         whole(&self.servers.ask(&path, Some(&schema.to_json())).await?, "id")
@@ -221,6 +250,10 @@ impl RegistryClient {
         let messages = response["messages"].as_array().into_iter().flatten();
         Ok((!is_compatible).then(|| messages.filter_map(Value::as_str).map(str::to_owned).collect()))
     }
+}
+
+fn config_path(subject: Option<&Subject>) -> String {
+    subject.map_or_else(|| "/config".to_owned(), |subject| format!("/config/{}", encoded(subject)))
 }
 
 fn lacks(what: &str) -> RegistryError {

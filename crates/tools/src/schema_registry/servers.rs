@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use percent_encoding::percent_decode_str;
-use raftsman_net::{HttpClient, HttpLimits, SaslCredentials, TlsSettings, secure_url};
+use raftsman_net::{HttpClient, HttpLimits, Method, SaslCredentials, TlsSettings, secure_url};
 use raftsman_schemas::registry::CONTENT_TYPE;
 use raftsman_settings::syntax::jaas;
 use raftsman_types::Backoff;
@@ -120,6 +120,10 @@ impl Servers {
     /// POST with a body, else GET. A server that is down or busy is left for the next one, so the
     /// request must be one that can be repeated.
     pub async fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value, RegistryError> {
+        self.request(if body.is_some() { Method::POST } else { Method::GET }, path, body).await
+    }
+
+    pub async fn request(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, RegistryError> {
         let body = body.map(|body| Bytes::from(body.to_string()));
         let backoff = Backoff { initial: self.first_pause, max: MAX_PAUSE };
         let (mut retries, mut pause) = (self.retries, self.first_pause);
@@ -137,7 +141,7 @@ impl Servers {
                 let mut headers = vec![("accept", CONTENT_TYPE)];
                 headers.extend(body.is_some().then_some(("content-type", CONTENT_TYPE)));
                 headers.extend(authorization.as_deref().map(|value| ("authorization", value)));
-                match http.send(path, &headers, body.clone()).await {
+                match http.request(method.clone(), path, &headers, body.clone()).await {
                     Ok((status, response)) => {
                         let response = read_response(status.as_u16(), &response, &format!("the registry at {http}"));
                         match response {

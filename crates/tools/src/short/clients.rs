@@ -7,9 +7,11 @@ use std::time::Duration;
 use clap::Args;
 use raftsman_client::Client;
 use raftsman_client::applications::{ClientFilter, ConnectedClients, Finding};
+use raftsman_metadata::{Operation, Resource};
 use raftsman_types::{listed, size, span};
 use serde_json::{Value, json};
 
+use super::denial::explained;
 use crate::addressing::ClusterArguments;
 use crate::dialog::{Format, printable, table_lines};
 use crate::failure::Failure;
@@ -57,7 +59,8 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let target = arguments.cluster.resolve()?;
     block_on(async {
         let client = target.admin().await?;
-        let mut clients = arguments.ask(&client).await?;
+        let needs = [(Operation::Describe, Resource::Cluster)];
+        let mut clients = explained(&client, &needs, arguments.ask(&client).await).await?;
         if arguments.watch {
             loop {
                 writeln!(stdout(), "{}", arguments.frame(&clients).join("\n")).map_err(Failure::output)?;

@@ -1,7 +1,9 @@
 //! Short commands for everyday work. They share their logic with Kafka's tools and with the console.
 
+pub mod acls;
 pub mod clients;
 pub mod consume;
+mod denial;
 mod group_history;
 mod group_lookup;
 mod group_report;
@@ -16,6 +18,8 @@ pub mod record;
 pub mod record_line;
 mod reset;
 pub mod topics;
+mod trim;
+pub mod users;
 
 use clap::Args;
 use raftsman_client::{Client, OffsetAt, Offsets, TopicMetadata};

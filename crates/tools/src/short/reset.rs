@@ -15,14 +15,14 @@ use crate::output::{complain, count};
 
 #[derive(Debug, Args)]
 pub struct Reset {
-    group: String,
+    pub(super) group: String,
     /// start, end, an offset (42), a shift (-5, +5), an age (-10m, -2h, -7d), a time
     /// (2025-05-17T08:30, in UTC unless it has a zone), or a Unix time (@1747470600).
     #[arg(long, value_name = "POSITION", value_parser = position, allow_hyphen_values = true)]
     to: ResetTo,
     /// Reset these topics. By default, all topics for which the group has offsets.
     #[arg(short, long, value_delimiter = ',')]
-    topic: Vec<String>,
+    pub(super) topic: Vec<String>,
     /// Reset only these partitions.
     #[arg(short, long, value_delimiter = ',', requires = "topic")]
     partition: Vec<i32>,

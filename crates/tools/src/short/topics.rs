@@ -2,15 +2,21 @@
 
 use clap::{ArgGroup, Args, Subcommand};
 use raftsman_client::{Client, ConfigChange, ConfigResource, ConfigSource, NewTopic, ResourceKind, TopicMetadata};
+use raftsman_metadata::{Operation, Resource};
+use raftsman_settings::syntax::similar;
+use raftsman_settings::{TopicConfig, topic};
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
+use super::denial::{Need, explained};
+use super::trim::{Trim, preview_retention, trim};
 use super::{LogRanges, find_topic};
 use crate::addressing::Target;
+use crate::declarative::setting_with_units;
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
-use crate::kafka::{block_on, key_value};
-use crate::output::complain;
+use crate::kafka::block_on;
+use crate::output::{complain, count};
 
 const SUMMARY: [&str; 5] = ["TOPIC", "PARTITION-COUNT", "REPLICATION-FACTOR", "UNDER-REPLICATED", "OFFLINE"];
 
@@ -34,6 +40,8 @@ pub enum Action {
     },
     /// Change a topic's settings, or add partitions.
     Alter(Alter),
+    /// Delete the oldest records of a topic, or all of them.
+    Trim(Trim),
     /// Delete topics.
     Delete {
         #[arg(required = true, value_name = "TOPIC")]
@@ -57,8 +65,8 @@ pub struct Create {
     /// Number of replicas. By default, the cluster's default.replication.factor.
     #[arg(short, long, alias = "replicas", value_name = "COUNT")]
     replication_factor: Option<i16>,
-    /// A topic setting, such as cleanup.policy=compact; may be repeated.
-    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
+    /// A topic setting, such as cleanup.policy=compact or retention.ms=7d; may be repeated.
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units)]
     config: Vec<(String, String)>,
     /// Succeed if the topic exists, and leave it unchanged.
     #[arg(long)]
@@ -73,7 +81,7 @@ pub struct Alter {
     #[arg(short, long, value_name = "COUNT", group = "change")]
     partitions: Option<i32>,
     /// Set a topic setting; may be repeated.
-    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value, group = "change")]
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units, group = "change")]
     config: Vec<(String, String)>,
     /// Return a setting to its default; may be repeated.
     #[arg(long, value_name = "KEY", group = "change")]
@@ -87,30 +95,70 @@ pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failu
     block_on(async {
         let client = &target.admin().await?;
         let servers = target.connection.bootstrap_server()?;
-        match action {
+        let outcome = match action {
             Action::List { all } => list(client, *all, format).await,
             Action::Create(arguments) => create(client, arguments, format).await,
             Action::Describe { topic, all } => describe(client, topic, *all, format).await,
             Action::Alter(arguments) => alter(client, arguments, servers, format).await,
+            Action::Trim(arguments) => match find_topic(client, &arguments.topic).await {
+                Ok(topic) if is_internal(&arguments.topic, &topic) => {
+                    Err(Failure::Message("the cluster keeps its own state in this topic, so it is not trimmed".into()))
+                }
+                Ok(_) => trim(client, arguments, servers, format).await,
+                Err(failure) => Err(failure),
+            },
             Action::Delete { topics, force, yes } => {
-                for topic in topics {
-                    if is_internal(topic, &find_topic(client, topic).await?) && !force {
-                        return Err(Failure::Message(format!(
-                            "{topic} is an internal topic, in which the cluster keeps its own state, so nothing was \
-                             deleted. To remove a group or a subject, use `raftsman groups delete` or the schema \
-                             registry. --force deletes the topic anyway"
-                        )));
-                    }
-                }
-                confirm(*yes, &format!("Delete {} with all records from {servers}", topics.join(", ")))?;
-                for topic in topics {
-                    client.delete_topic(topic).await?;
-                    format.done("Deleted", "topic", topic);
-                }
-                Ok(())
+                let question = format!("Delete {} with all records from {servers}", topics.join(", "));
+                delete(client, topics, *force, || confirm(*yes, &question), format).await
             }
-        }
+        };
+        explained(client, &action.needs(), outcome).await
     })
+}
+
+impl Action {
+    fn needs(&self) -> Vec<Need<'_>> {
+        let (operations, topics) = match self {
+            Action::List { .. } => return Vec::new(),
+            Action::Create(arguments) => (vec![Operation::Create], &arguments.topics[..]),
+            Action::Describe { topic, .. } => (vec![Operation::Describe], std::slice::from_ref(topic)),
+            Action::Alter(Alter { topic, partitions, config, delete_config, .. }) => {
+                let of_settings = (config.len() + delete_config.len() > 0).then_some(Operation::AlterConfigs);
+                let of_topic = if partitions.is_some() { Operation::Alter } else { Operation::Describe };
+                (of_settings.into_iter().chain([of_topic]).collect(), std::slice::from_ref(topic))
+            }
+            Action::Trim(arguments) => (vec![Operation::Delete], std::slice::from_ref(&arguments.topic)),
+            Action::Delete { topics, .. } => (vec![Operation::Delete], &topics[..]),
+        };
+        topics
+            .iter()
+            .flat_map(|topic| operations.iter().map(|operation| (*operation, Resource::Topic(topic))))
+            .collect()
+    }
+}
+
+async fn delete(
+    client: &Client,
+    topics: &[String],
+    includes_internal: bool,
+    confirm: impl FnOnce() -> Result<(), Failure>,
+    format: Format,
+) -> Result<(), Failure> {
+    for topic in topics {
+        if is_internal(topic, &find_topic(client, topic).await?) && !includes_internal {
+            return Err(Failure::Message(format!(
+                "{topic} is an internal topic, in which the cluster keeps its own state, so nothing was deleted. To \
+                 remove a group or a subject, use `raftsman groups delete` or `raftsman schemas delete`. --force \
+                 deletes the topic anyway"
+            )));
+        }
+    }
+    confirm()?;
+    for topic in topics {
+        client.delete_topic(topic).await?;
+        format.done("Deleted", "topic", topic);
+    }
+    Ok(())
 }
 
 /// Kafka's protocol does not mark the registry's topic.
@@ -147,6 +195,12 @@ async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(
         };
         let result = match client.create_topic(&topic, false).await {
             Err(error) if arguments.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => "Kept",
+            Err(error) if error.code() == Some(ErrorCode::InvalidReplicationFactor) => {
+                let brokers = count(client.metadata().brokers.len(), "running broker");
+                return Err(Failure::Message(format!(
+                    "{error}\nEach replica needs its own broker. The cluster has {brokers}."
+                )));
+            }
             created => created.map(|()| "Created")?,
         };
         format.done(result, "topic", name);
@@ -213,15 +267,29 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     ranges.check_complete()
 }
 
+/// Brokers accept the deletion of any name.
+fn warn_of_unknown_settings(deleted: &[String]) {
+    for name in deleted.iter().filter(|name| TopicConfig::key(name).is_none()) {
+        let meant = similar(name, TopicConfig::KEYS.iter().map(|key| key.name));
+        let tip = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
+        complain!("WARN {name} is not a known topic setting{tip}");
+    }
+}
+
 async fn alter(client: &Client, arguments: &Alter, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.topic;
     let present = i32::try_from(find_topic(client, name).await?.partitions.len()).unwrap_or(i32::MAX);
+    warn_of_unknown_settings(&arguments.delete_config);
     let count = arguments.partitions.unwrap_or(present);
     if count < present {
         return Err(Failure::Usage(format!("topic {name} has {present} partitions, and their number can only grow")));
     }
     if count > present {
         confirm(arguments.yes, &format!("Keys will map to other partitions. Add partitions to {name} on {servers}"))?;
+    }
+    let retention = arguments.config.iter().rfind(|(key, _)| key == topic::RETENTION_MS.name());
+    if let Some(retention_ms @ 0..) = retention.and_then(|(_, value)| value.parse().ok()) {
+        preview_retention(client, name, retention_ms).await;
     }
     let mut keys = arguments.config.iter().map(|(key, _)| key).chain(&arguments.delete_config);
     if let Some(key) = keys.find(|key| key.starts_with("retention.") || *key == "cleanup.policy") {

@@ -28,6 +28,9 @@ pub(super) async fn check(profile: &Path, amendments: &[(&str, &str)], token: &s
     match user.await {
         Ok(lines) => Acceptance::Accepted(lines.iter().map(|line| printable(line)).collect()),
         Err(Failure::Client(error)) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => {
+            if !error.to_string().contains("invalid_token") {
+                return Acceptance::Rejected(format!("the cluster rejects the login, so it is not saved: {error}"));
+            }
             Acceptance::Rejected(format!(
                 "the cluster rejects the provider's token, so the login is not saved: {error}\n{}. --scope and --audience \
                  choose the API that a token is for. The broker's log has the cause, in a line with `login failed`.",

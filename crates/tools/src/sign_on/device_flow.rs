@@ -64,7 +64,7 @@ async fn authorize(
                 Ok(authorization) => return Ok(authorization),
                 Err(_) => break,
             },
-            (Err(error), Some(fewer)) if error.rejects_scope() => {
+            (Err(error), Some(fewer)) if error.rejects_scope() || error.code.as_deref() == Some("access_denied") => {
                 complain!("WARN {}; trying the scopes {fewer}", printable(&error.text));
             }
             (Err(error), _) => return Err(format!("{error}. {advice} ({scopes})")),
@@ -121,7 +121,7 @@ fn next_interval(interval: Duration, error: &OidcError) -> Result<Duration, Stri
         Some("authorization_pending") => Ok(interval),
         Some("slow_down") => Ok(interval + SLOW_DOWN),
         Some("access_denied") => Err(format!("the login was denied at the provider: {error}")),
-        Some("expired_token") => Err(EXPIRED.to_owned()),
+        Some("expired_token") => Err(format!("{error}; {EXPIRED}")),
         None if !error.is_final => Ok(interval * 2),
         // Keycloak's code for a user without the role `offline_access`.
         Some("not_allowed" | "invalid_scope") => Err(format!("{error}. --scope chooses other scopes")),

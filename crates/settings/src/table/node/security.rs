@@ -197,7 +197,7 @@ settings! {
          path such as $.realm_access.roles."
     SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER: String = "sasl.oauthbearer.groups.claim.delimiter",
         TEXT, none, AtStart, Live WhereSet, Raftsman;
-        "Text that separates the groups if the claim is one string, such as a comma, or the word space for a blank."
+        "Text that separates the groups within a string of the claim, such as a comma, or the word space for a blank."
     SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING: bool = "sasl.oauthbearer.groups.unknown.if.missing",
         BOOLEAN, "false", AtStart, Live, Raftsman;
         "Applies the DENY of every group to a user whose token lacks the groups claim. By default, that user has no \

@@ -1,5 +1,6 @@
 //! `raftsman consume`: searches a topic as the console does, or follows it as the console consumer does.
 
+mod latest;
 mod printer;
 
 use std::process::ExitCode;
@@ -7,10 +8,12 @@ use std::time::Instant;
 
 use clap::Args;
 use raftsman_client::scan::{Cursor, Direction, ScanOptions, Status, statuses};
-use raftsman_client::{Client, ConsumerRecord, OffsetAt, Offsets, ResetTo};
+use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, OffsetAt, Offsets, ResetTo};
+use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::readable::FieldFilter;
 use raftsman_types::{ErrorCode, TopicPartition};
 
+use super::denial::explained;
 use super::position::{is_reversed, now_ms, plan, position};
 use super::{ClientArguments, LogRanges, find_partitions};
 use crate::console_consumer::{ConsumerArguments, POLL, Source};
@@ -19,6 +22,7 @@ use crate::failure::Failure;
 use crate::kafka::{ClientProperties, block_on, log_offsets, report_unreachable, report_unserved};
 use crate::output::complain;
 use crate::signals::EndSignals;
+use latest::Latest;
 use printer::Printer;
 
 #[derive(Debug, Args)]
@@ -30,6 +34,7 @@ Examples:
   raftsman consume orders --from -10m --where 'total > 100'
   raftsman consume orders --where '$key = a and created > -1d' --json
   raftsman consume orders --from -5 --follow
+  raftsman consume prices --latest
   raftsman consume orders --group billing -n 1
   raftsman consume orders --json | raftsman produce orders-copy --records"#)]
 pub struct Arguments {
@@ -58,6 +63,9 @@ pub struct Arguments {
     /// Join this consumer group, continue at its offsets, and commit. Implies --follow.
     #[arg(short, long, conflicts_with_all = ["from", "until", "partition", "filter"])]
     group: Option<String>,
+    /// Print only the newest committed record of each key in each partition, and omit deleted keys.
+    #[arg(long, conflicts_with_all = ["follow", "group"])]
+    latest: bool,
     /// Omit the records of aborted and open transactions.
     #[arg(long)]
     read_committed: bool,
@@ -84,14 +92,26 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let target = arguments.client.resolve()?;
     let mut properties = target.properties(&arguments.client.command_property)?;
     properties.set("group.id", arguments.group.as_ref());
-    properties.set("isolation.level", arguments.read_committed.then_some("read_committed"));
+    properties.set("isolation.level", (arguments.read_committed || arguments.latest).then_some("read_committed"));
     properties.set_default("auto.offset.reset", "earliest");
     block_on(async {
         let client = &target.connect(properties.client_options("raftsman-consume")?).await?;
         let mut printer = Printer::new(arguments, &target, client);
-        let exit_code = read(&mut printer, &properties).await?;
+        let outcome = read(&mut printer, &properties).await.map_err(with_queue_hint);
+        let mut needs = vec![(Operation::Read, Resource::Topic(&arguments.topic))];
+        needs.extend(arguments.group.iter().map(|group| (Operation::Read, Resource::Group(group))));
+        let exit_code = explained(client, &needs, outcome).await?;
         printer.finish().map(|()| exit_code)
     })
+}
+
+fn with_queue_hint(failure: Failure) -> Failure {
+    if !failure.to_string().contains(ErrorCode::InconsistentGroupProtocol.name()) {
+        return failure;
+    }
+    Failure::Message(format!(
+        "{failure}\nThe group may be a queue's, or use another protocol. Without --group, no job or offset is taken."
+    ))
 }
 
 async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Result<ExitCode, Failure> {
@@ -111,14 +131,23 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
     };
     let ranges = LogRanges::ask(client, partitions).await?;
     let starts = offsets_at(client, arguments.from, &ranges, scan_options).await?;
-    if arguments.follow || (arguments.from == ResetTo::Log(OffsetAt::Latest) && arguments.until.is_none()) {
+    let starts_at_end = arguments.from == ResetTo::Log(OffsetAt::Latest) && arguments.until.is_none();
+    if arguments.follow || (starts_at_end && !arguments.latest) {
         ranges.check_complete()?;
+        // Without --follow, scheduled jobs are printed too.
+        let options = ConsumerOptions { ignores_delay: true, ..options };
         let source = Source::at_offsets(client.clone(), options, starts, arguments.partition.is_empty()).await?;
         return follow(printer, source, scan_options.read_committed).await;
     }
     let ends = offsets_at(client, arguments.until.unwrap_or(ResetTo::Current), &ranges, scan_options).await?;
     printer.offsets_left = starts.values().zip(ends.values()).map(|(from, end)| (end - from).max(0)).sum();
     for ((at, from), end) in starts.into_iter().zip(ends.into_values()) {
+        if arguments.latest {
+            printer.offsets_left += (end - from).max(0);
+            printer.latest = Some(Latest::default());
+            scan(printer, at.clone(), from..end, &scan_options).await?;
+            printer.latest.iter_mut().for_each(|latest| latest.finish_collecting(&at));
+        }
         scan(printer, at, from..end, &scan_options).await?;
     }
     ranges.check_complete().map_err(|why| Failure::Message(format!("records may be missing, because {why}")))?;

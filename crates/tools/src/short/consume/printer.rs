@@ -10,6 +10,7 @@ use raftsman_schemas::registry::wire::Part;
 use rustix::fs::{FileType, fstat};
 
 use super::Arguments;
+use super::latest::Latest;
 use crate::addressing::Target;
 use crate::console_consumer::{Decoder, OUTPUT_BYTES, names_schema, write_out};
 use crate::dialog::printable;
@@ -25,6 +26,8 @@ pub struct Printer<'a> {
     pub client: &'a Client,
     /// The offsets that are still to be read, if the command has an end.
     pub offsets_left: i64,
+    /// For `--latest`, the keys of the partition that is being read.
+    pub latest: Option<Latest>,
     /// Set by the first record that names a schema. The error says why there is no registry.
     decoder: Option<Result<Decoder, String>>,
     is_terminal: bool,
@@ -48,6 +51,7 @@ impl<'a> Printer<'a> {
             target,
             client,
             offsets_left: 0,
+            latest: None,
             decoder: None,
             is_terminal,
             progress: Progress::new(is_no_pipe),
@@ -72,6 +76,11 @@ impl<'a> Printer<'a> {
         for (record, status) in records {
             if self.is_done() {
                 break;
+            }
+            if let Some(latest) = &mut self.latest
+                && !latest.admit(record)?
+            {
+                continue;
             }
             let mut decoded = DecodedRecord::stored(record, *status);
             if !self.arguments.raw {

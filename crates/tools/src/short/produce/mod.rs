@@ -1,10 +1,11 @@
 //! `raftsman produce`: records from files or standard input, with the topic's schemas.
 //!
 //! `input` opens the files. `reader` turns them into drafts, with `lines` and `table` for those formats. `schemas`
-//! encodes a draft or checks it with `copies`, and `placement` chooses its partition. Input that can be read twice
+//! encodes a draft or checks it with `copies`, `encoding` compares it with the topic's, and `placement` chooses its partition. Input that can be read twice
 //! is checked first, also against the `limits`.
 
 mod copies;
+mod encoding;
 mod guess;
 mod input;
 mod limits;
@@ -27,20 +28,25 @@ use std::time::Duration;
 
 use clap::Args;
 use raftsman_client::{Client, ConsumerRecord, Partitioner, Producer, ProducerOptions, ProducerRecord};
+use raftsman_metadata::{Operation, Resource};
+use raftsman_schemas::registry::wire::Part;
 use raftsman_types::ErrorCode;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
 
+use super::denial::explained;
 use super::position::now_ms;
 use super::progress::Progress;
 use super::{ClientArguments, find_partitions};
+use crate::addressing::Target;
 use crate::console_producer::Sender;
 use crate::dialog::Format;
 use crate::failure::Failure;
 use crate::kafka::{block_on, report_unreachable};
 use crate::output::{complain, count, say};
 use crate::signals::EndSignals;
+use encoding::{Comparison, Encoding};
 use input::Input;
 use limits::Limits;
 use placement::{Placement, PlacementArguments};
@@ -71,7 +77,7 @@ Examples:
   raftsman consume orders --json | raftsman produce orders-copy --records
   echo reminder | raftsman produce emails --delay 2h
   raftsman produce prices --key-separator : < prices.txt
-  echo NULL | raftsman produce prices -k apple --null-marker NULL"#
+  raftsman produce prices -k apple --tombstone"#
 )]
 pub struct Arguments {
     /// The topic.
@@ -82,10 +88,15 @@ pub struct Arguments {
     /// Send the input as it is, even if the topic has a schema. With --records, keep schema IDs without a check.
     #[arg(long)]
     raw: bool,
+    /// Write one record with a null value for --key, which deletes that key from a compacted topic.
+    #[arg(long, requires = "key", conflicts_with_all = ["files", "kind", "null_marker", "key_separator", "key_field"])]
+    tombstone: bool,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
     reader: Reader,
+    #[command(flatten)]
+    encoding: Encoding,
     #[command(flatten)]
     placement: PlacementArguments,
     #[command(flatten)]
@@ -118,7 +129,7 @@ impl Arguments {
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     arguments.check()?;
     let topic = arguments.topic.as_str();
-    let inputs = Input::all(&arguments.files)?;
+    let inputs = if arguments.tombstone { vec![Input::loaded(b"null")] } else { Input::all(&arguments.files)? };
     let target = arguments.client.resolve()?;
     let properties = target.properties(&arguments.client.command_property)?;
     let (mut client_options, options) = properties.producer_options("raftsman-produce")?;
@@ -131,45 +142,66 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     }
     block_on(async {
         let client = target.connect(client_options).await?;
-        let partitions = find_partitions(&client, topic, &[]).await?.len() as i32;
-        if let Some(partition) = arguments.placement.partition {
-            find_partitions(&client, topic, &[partition]).await?;
-        }
-        let mut schemas = Schemas::new(arguments, &target, &client);
-        // Copies without schemas need no registry.
-        if !arguments.reader.records {
-            schemas.look_up().await?;
-        }
-        let limits = limits(arguments, &inputs, &client, &options).await?;
-        let schedule = arguments.schedule.for_topic(&client, topic).await?;
-        let reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
-        let is_typed = inputs.iter().any(Input::is_standard_input) && stdin().is_terminal();
-        if is_typed {
-            complain!(
-                "{} Ctrl-D ends the input.",
-                if reader.streams() { "Type one record per line." } else { "Type the data." }
-            );
-        }
-        report_unreachable(&client);
-        let mut run = Run {
-            topic: topic.into(),
-            reader,
-            schemas,
-            limits,
-            schedule,
-            placement: Placement::new(&arguments.placement, topic, partitions, &client, has_class),
-            progress: Progress::new(!is_typed),
-            aborted: 0,
-            expired: 0,
-        };
-        let mut sender = Sender::new(Producer::new(client.clone(), options), false);
-        let mut signals = None;
-        let outcome = run.produce(inputs, &mut sender, &mut signals).await;
-        run.progress.clear();
-        let (written, outcome) = sender.finish(outcome).await;
-        run.report(written, arguments.format);
-        outcome
+        let outcome = write(arguments, inputs, (&target, &client), options, has_class).await;
+        explained(&client, &[(Operation::Write, Resource::Topic(topic))], outcome).await
     })
+}
+
+async fn write(
+    arguments: &Arguments,
+    inputs: Vec<Input>,
+    (target, client): (&Target, &Client),
+    options: ProducerOptions,
+    has_partitioner_class: bool,
+) -> Result<ExitCode, Failure> {
+    let topic = arguments.topic.as_str();
+    let partitions = find_partitions(client, topic, &[]).await?.len() as i32;
+    if let Some(partition) = arguments.placement.partition {
+        find_partitions(client, topic, &[partition]).await?;
+    }
+    let mut schemas = Schemas::new(arguments, target, client);
+    // Copies without schemas need no registry.
+    if !arguments.reader.records {
+        schemas.look_up().await?;
+    }
+    arguments.encoding.check(schemas.schema(Part::Value))?;
+    let limits = limits(arguments, &inputs, client, &options).await?;
+    let schedule = arguments.schedule.for_topic(client, topic).await?;
+    let mut reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
+    reader.null_marker = reader.null_marker.or(arguments.tombstone.then(|| "null".to_owned()));
+    let is_typed = !arguments.tombstone && inputs.iter().any(Input::is_standard_input) && stdin().is_terminal();
+    if is_typed {
+        complain!(
+            "{} Ctrl-D ends the input.",
+            if reader.streams() { "Type one record per line." } else { "Type the data." }
+        );
+    }
+    report_unreachable(client);
+    // Copies have their own checks, and --raw asks for a value without a schema.
+    let compared = match (reader.records, arguments.raw) {
+        (true, _) => Vec::new(),
+        (false, true) => vec![Part::Key],
+        (false, false) => vec![Part::Key, Part::Value],
+    };
+    let mut run = Run {
+        topic: topic.into(),
+        comparison: Comparison::new(client, compared),
+        reader,
+        schemas,
+        limits,
+        schedule,
+        placement: Placement::new(&arguments.placement, topic, partitions, client, has_partitioner_class),
+        progress: Progress::new(!is_typed),
+        aborted: 0,
+        expired: 0,
+    };
+    let mut sender = Sender::new(Producer::new(client.clone(), options), false);
+    let mut signals = None;
+    let outcome = run.produce(inputs, &mut sender, &mut signals).await;
+    run.progress.clear();
+    let (written, outcome) = sender.finish(outcome).await;
+    run.report(written, arguments.format);
+    outcome
 }
 
 /// Lines from a pipe are not checked in advance, and so need no request.
@@ -192,6 +224,7 @@ async fn limits(
 
 struct Run<'a> {
     topic: Arc<str>,
+    comparison: Comparison<'a>,
     reader: Reader,
     schemas: Schemas<'a>,
     limits: Limits,
@@ -253,6 +286,7 @@ impl Run<'_> {
                 self.placement.stop_learning();
             }
             let mut record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
+            self.comparison.check(&record, &self.schemas).await;
             record.partition = self.placement.partition(&record).await?;
             record.timestamp_ms = self.schedule.timestamp_ms(now_ms()).or(record.timestamp_ms);
             if self.reader.records

@@ -5,10 +5,8 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use clap::Args;
 use raftsman_client::{Client, KeyHash, KeySample, ProducerRecord};
-use raftsman_schemas::readable::Primitive;
 use raftsman_types::ErrorCode;
 
-use super::readable_records;
 use crate::failure::Failure;
 use crate::output::complain;
 
@@ -44,7 +42,6 @@ pub struct Placement<'a> {
     /// The original partitions and keys of the first copies, until they have decided the `fallback`.
     copied_keys: Option<BTreeSet<(i32, Bytes)>>,
     has_seen_key: bool,
-    has_seen_tombstone: bool,
     has_moved_copy: bool,
 }
 
@@ -69,7 +66,6 @@ impl<'a> Placement<'a> {
             fallback: KeyHash::Murmur2,
             copied_keys: (!is_fixed && partitions > 1).then(BTreeSet::new),
             has_seen_key: false,
-            has_seen_tombstone: false,
             has_moved_copy: false,
         }
     }
@@ -125,11 +121,6 @@ impl<'a> Placement<'a> {
     /// `record` has a partition if it is a copy. `None` leaves the choice to the producer.
     pub async fn partition(&mut self, record: &ProducerRecord) -> Result<Option<i32>, Failure> {
         self.check(record).map_err(Failure::Message)?;
-        if let (Some(key), None, None) = (&record.key, &record.value, record.partition)
-            && !std::mem::replace(&mut self.has_seen_tombstone, true)
-        {
-            self.warn_of_binary_keys(key).await?;
-        }
         let count = self.count();
         // Records of one partition stay in order.
         let like_original = record.partition.map(|partition| partition % count.max(1));
@@ -150,24 +141,6 @@ impl<'a> Placement<'a> {
             complain!("Records change partitions, the first from {from} to {to}; --keep-partitions prevents that.");
         }
         Ok(partition)
-    }
-
-    /// `consume` shows a binary number like the text that a user then types as the key.
-    async fn warn_of_binary_keys(&self, key: &[u8]) -> Result<(), Failure> {
-        let recent = readable_records(self.client, self.topic).await?;
-        let mut keys = recent.iter().filter_map(|record| record.key.as_deref()).peekable();
-        if !key.contains(&0)
-            && Primitive::guess(key).is_none()
-            && keys.peek().is_some()
-            && keys.all(|it| Primitive::guess(it).is_some())
-        {
-            complain!(
-                "WARN the keys of {} are binary, so a tombstone with a text key deletes nothing in any partition; set \
-                 the value to null in a line of `consume --json`, and send it with --records",
-                self.topic
-            );
-        }
-        Ok(())
     }
 
     async fn hash_for(&mut self, key: &Bytes) -> Result<KeyHash, Failure> {

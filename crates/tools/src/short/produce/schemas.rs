@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use raftsman_client::{Client, ProducerRecord};
+use raftsman_schemas::Schema;
 use raftsman_schemas::readable::fields::members;
 use raftsman_schemas::registry::wire::{Framed, Part, SchemaId};
 use raftsman_types::ErrorCode;
@@ -64,7 +65,7 @@ impl<'a> Schemas<'a> {
         if std::mem::replace(&mut self.is_looked_up, true) {
             return Ok(());
         }
-        let Arguments { topic, reader, client, .. } = self.arguments;
+        let Arguments { topic, reader, client, encoding, .. } = self.arguments;
         let registry = match client.registry(self.target, self.client).await {
             Err(Failure::Client(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {
                 return self.go_without_registry().await;
@@ -73,10 +74,16 @@ impl<'a> Schemas<'a> {
         };
         if let Some(registry) = registry {
             let unknown = |why| Failure::Message(format!("cannot use the schemas of {topic}: {why}; --raw skips them"));
-            let encoder = Encoder::with_latest_schemas(registry, &topic.as_str().into(), reader.has_keys()).await;
+            let has_keys = reader.has_keys() && encoding.key_type.is_none();
+            let topic = &topic.as_str().into();
+            let encoder = Encoder::with_latest_schemas(registry, topic, has_keys, encoding.subject.as_ref()).await;
             self.encoder = Some(encoder.map_err(unknown)?);
         }
         Ok(())
+    }
+
+    pub fn schema(&self, part: Part) -> Option<&Schema> {
+        self.encoder.as_ref()?.schema(part).map(|(_, schema)| schema)
     }
 
     /// For a user who may not ask the brokers for their registry. The topic's records are then the only evidence.
@@ -117,9 +124,15 @@ impl<'a> Schemas<'a> {
         source: &Source,
     ) -> Result<(), Failure> {
         let name = part_name(part);
-        let topic = &self.arguments.topic;
+        let Arguments { topic, encoding, .. } = self.arguments;
         match uses_schema {
-            UsesSchema::IfRegistered => drop(self.encode_with_latest(record, part, None).await?),
+            UsesSchema::IfRegistered => match (part, encoding.key_type) {
+                (Part::Key, Some(key_type)) => {
+                    record.key = record.key.as_deref().map(|text| key_type.encode(text)).transpose()?;
+                }
+                (Part::Key, None) => drop(self.encode_with_latest(record, part, None).await?),
+                (Part::Value, _) => drop(self.encode_with_latest(record, part, encoding.message.as_deref()).await?),
+            },
             UsesSchema::Always(type_name) => {
                 if !self.encode_with_latest(record, part, type_name.as_deref()).await? {
                     let why = format!("the {name} was edited or lacks {name}_stored, so it needs a schema");

@@ -8,9 +8,9 @@ use raftsman_settings::{group, topic};
 use super::create::{advise_on_timeout, fit_dead_letters, name_flag};
 use super::lookup::{find, other_users};
 use super::topic_changes::{TopicChanges, job_settings};
+use crate::declarative::setting_with_units;
 use crate::dialog::{Format, printable};
 use crate::failure::Failure;
-use crate::kafka::key_value;
 use crate::short::position::duration_ms;
 
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ pub struct Alter {
     #[arg(long, value_name = "DURATION", value_parser = duration_ms, conflicts_with = "max_delay")]
     delay: Option<i64>,
     /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
-    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units)]
     config: Vec<(String, String)>,
     /// Change the topic even if other groups read it.
     #[arg(long)]

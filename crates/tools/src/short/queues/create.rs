@@ -10,9 +10,9 @@ use raftsman_types::ErrorCode;
 
 use super::lookup::load;
 use super::topic_changes::{TopicChanges, job_settings};
+use crate::declarative::setting_with_units;
 use crate::dialog::Format;
 use crate::failure::Failure;
-use crate::kafka::key_value;
 use crate::output::complain;
 use crate::short::position::duration_ms;
 use crate::short::topics::warn_of_single_replica;
@@ -58,7 +58,7 @@ pub struct Create {
     #[arg(short, long, alias = "replicas", value_name = "COUNT")]
     replication_factor: Option<i16>,
     /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
-    #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units)]
     config: Vec<(String, String)>,
     /// Use the topic even if it has records. They all become jobs, unless the share group is already past them.
     #[arg(long)]

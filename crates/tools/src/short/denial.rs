@@ -1,0 +1,66 @@
+//! Tells a user who was denied which permission to ask for. Kafka's protocol has only an error code.
+
+use raftsman_client::Client;
+use raftsman_metadata::{Operation, Resource};
+
+use crate::declarative::{operation_name, resource_key};
+use crate::dialog::printable;
+use crate::failure::Failure;
+
+/// What a command may be denied.
+pub(super) type Need<'a> = (Operation, Resource<'a>);
+
+pub(super) async fn explained<T>(
+    client: &Client,
+    needs: &[Need<'_>],
+    outcome: Result<T, Failure>,
+) -> Result<T, Failure> {
+    let text = match &outcome {
+        Err(failure) if !needs.is_empty() => failure.to_string(),
+        _ => return outcome,
+    };
+    // Commands wrap the client's errors in their own messages.
+    let lowercase = text.to_lowercase();
+    if !["authorization_failed", "authorization failed", "not authorized"].iter().any(|words| lowercase.contains(words))
+    {
+        return outcome;
+    }
+    // Kafka does not tell the principal.
+    let principal =
+        client.describe_caller().await.map_or_else(|_| "User:NAME".to_owned(), |it| it.principal.to_string());
+    Err(Failure::Message(format!("{text}\n{}", remedy(&principal, needs, &text))))
+}
+
+fn remedy(principal: &str, needs: &[Need<'_>], error: &str) -> String {
+    let named = Vec::from_iter(needs.iter().filter(|(_, resource)| error.contains(resource.rejection().name())));
+    let needs = if named.is_empty() { Vec::from_iter(needs) } else { named };
+    let wanted = needs.iter().map(|(operation, resource)| format!("{} on {resource}", operation_name(*operation)));
+    let mut text = printable(&format!("{principal} needs {}.", Vec::from_iter(wanted).join(" and ")));
+    text += " Unless a DENY applies, an administrator grants that with:";
+    for (operation, resource) in needs {
+        let name = if *resource == Resource::Cluster { String::new() } else { format!(" {}", quoted(resource.name())) };
+        let (operation, flag) = (operation_name(*operation), resource_key(resource.resource_type()));
+        text += &format!("\n  raftsman acls create {} --operation {operation} --{flag}{name}", quoted(principal));
+    }
+    text
+}
+
+/// One word for a POSIX shell.
+pub(super) fn quoted(word: &str) -> String {
+    let is_plain = !word.is_empty() && word.chars().all(|it| it.is_ascii_alphanumeric() || "-_.:@/=,".contains(it));
+    if is_plain { word.to_owned() } else { format!("'{}'", printable(word).replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remedy_names_the_denied_resource_and_can_be_pasted() {
+        let needs = [(Operation::Read, Resource::Topic("orders")), (Operation::Read, Resource::Group("it's $HOME"))];
+        let text = remedy("User:CN=a b", &needs, "joining: GROUP_AUTHORIZATION_FAILED");
+        assert!(text.ends_with(r"create 'User:CN=a b' --operation Read --group 'it'\''s $HOME'"), "{text}");
+        assert!(!text.contains("orders"), "{text}");
+        assert_eq!(remedy("User:a", &needs, "Authorization failed.").lines().count(), 3);
+    }
+}

@@ -1,0 +1,122 @@
+//! A day with only Raftsman's own commands: from an empty secured cluster to an application, and back.
+
+use raftsman_testkit::{WAIT_TIMEOUT, wait_until};
+
+use super::short_records::{check, run, start};
+
+const PROTOBUF: &str = r#"mkdir common
+    echo 'syntax = "proto3"; message Cents { int64 count = 1; }' > common/cents.proto
+    echo 'syntax = "proto3"; import "common/cents.proto"; message Money { Cents cents = 1; }' > common/money.proto
+    echo 'syntax = "proto3"; import "common/money.proto"; import "google/protobuf/timestamp.proto";
+        message Item { string id = 1; } message Order { string id = 1; Money total = 2; }' > order.proto
+    raftsman schemas register order.proto --subject shop.Order --json"#;
+
+#[test]
+fn an_incompatible_schema_is_no_dead_end_and_produce_warns_of_other_forms() {
+    let cluster = start("--topic orders:1 --topic users:1");
+    let register =
+        |kind: &str| format!(r#"echo '"{kind}"' > a.avsc; raftsman schemas register a.avsc --subject a-value"#);
+    let order = |flags: &str| format!(r#"echo '{{"id": "a"}}' | raftsman produce orders {flags}"#);
+    check(
+        &cluster,
+        &[
+            (&register("int"), 0, ""),
+            (&register("string"), 1, "schemas compatibility"),
+            ("raftsman schemas compatibility a-value", 0, "BACKWARD\n"),
+            ("raftsman schemas compatibility a-value --set none --json", 0, r#""compatibility":"NONE""#),
+            (&register("string"), 0, ""),
+            (
+                "raftsman schemas delete a-value latest; raftsman schemas list a-value --json",
+                0,
+                "version 2 of a-value.\n[1]",
+            ),
+            ("raftsman schemas delete a-value; raftsman schemas show --id 1 --json", 0, r#""format":"AVRO""#),
+            ("raftsman schemas delete a-value --permanent; raftsman schemas show --id 1", 1, "Deleted subject"),
+            ("raftsman schemas delete a-value", 1, "40401"),
+            (PROTOBUF, 0, "common/money.proto is version 1"),
+            (&order("--subject shop.Order --message Oder"), 1, "no message Oder"),
+            (&order("--subject shop.Order --message Order"), 0, "with schema"),
+            (&order("--subject shop.Order"), 0, "WARN the recent values of orders are of the message Order"),
+            (&order(""), 0, "WARN the recent values of orders are encoded with a schema"),
+            ("echo a | raftsman produce users -k x --key-type long", 1, "64 bits"),
+            (
+                "for n in 1 2; do echo a$n | raftsman produce users -k 42 --key-type long; done 2>&1 | grep -c WARN",
+                1,
+                "0",
+            ),
+            ("raftsman produce users -k 42 --tombstone", 0, "--key-type long"),
+        ],
+    );
+}
+
+#[test]
+fn records_and_offsets_are_removed_only_as_shown() {
+    let cluster = start("--topic prices:1 --topic other:1");
+    let fill = r"printf 'a:1\nb:2\nc:3\na:4\n' | raftsman produce prices --key-separator :
+        raftsman produce prices -k b --tombstone";
+    let follow = "raftsman queues create emails --max-delay 7d; echo later | raftsman produce emails --delay 2h
+        echo now | raftsman produce emails; raftsman consume emails --follow -n 2 --values";
+    check(
+        &cluster,
+        &[
+            (fill, 0, ""),
+            ("echo $(raftsman consume prices --latest --values).", 0, "3 4.\n"),
+            ("echo $(raftsman consume prices --latest --values -w '$value = 1').", 0, ".\nFound 0 of 2"),
+            ("raftsman topics trim prices --before 2 --dry-run", 0, "would delete up to 2 records"),
+            ("raftsman topics trim prices --before 99", 1, "Nothing was deleted"),
+            ("raftsman topics trim prices --before -3 --json", 0, r#""new_start_offset":2"#),
+            ("raftsman topics trim prices --before 1", 0, "nothing to delete"),
+            ("raftsman groups reset g --to start -t prices,other", 0, ""),
+            ("raftsman groups delete-offsets g -t prices,typo", 1, "no offsets for typo"),
+            ("raftsman groups delete-offsets g -t prices; raftsman groups describe g | grep -c prices", 1, "g.\n0"),
+            ("raftsman topics trim __consumer_offsets --before end", 1, "not trimmed"),
+            ("raftsman topics alter prices --delete-config retension.ms", 0, "did you mean retention.ms?"),
+            ("raftsman topics alter prices -c retention.ms=1ms", 0, "Up to 3 records of prices are older"),
+            ("raftsman topics create sized -c retention.bytes=1GB -c retention.ms=7d", 0, ""),
+            ("echo $(raftsman topics describe sized)", 0, "retention.ms 604800000"),
+            (follow, 0, "later\nnow\n"),
+        ],
+    );
+}
+
+#[test]
+fn a_denied_user_is_told_the_line_that_grants_the_permission() {
+    let cluster = start("--secure");
+    let admin = "secure/admin.properties";
+    let as_admin = |script: &str| format!("unset KAFKA_BOOTSTRAP_SERVERS; export RAFTSMAN_PROFILE=admin; {script}");
+    let as_shop = |script: &str| as_admin(&format!("{script} --profile shop"));
+    let succeeds = |script: String| wait_until(&script, WAIT_TIMEOUT, || run(&cluster, &script).0 == Some(0));
+    let profiles = format!(
+        r#"raftsman profile create admin --command-config {admin}
+        raftsman profile create shop --command-config {admin} -X 'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="shop" password="a secret";'"#
+    );
+    let create = "raftsman topics create orders; echo 'a secret' | raftsman users create shop --password-file -";
+    check(&cluster, &[(&profiles, 0, ""), (&as_admin(create), 0, "Created user shop.")]);
+    succeeds(as_shop("raftsman topics list"));
+    let produce = as_shop("echo a | raftsman produce orders --raw");
+    let (_, denial) = run(&cluster, &produce);
+    let grant = denial.lines().last().expect("a message").trim();
+    assert_eq!(grant, "raftsman acls create User:shop --operation Write --topic orders", "{denial}");
+    check(
+        &cluster,
+        &[
+            (&as_admin(grant), 0, "Created ACL allow User:shop Write on topic orders."),
+            (&as_shop("raftsman users list"), 1, "--operation Describe --cluster"),
+            (&as_admin("raftsman acls create shop --consumer -t orders -g shop"), 0, "Read on group shop"),
+            (&as_admin("raftsman users create shop"), 1, "set-password"),
+            (&as_admin("raftsman users create other --json"), 0, r#""password":""#),
+        ],
+    );
+    succeeds(produce);
+    succeeds(as_shop("raftsman consume orders --group shop -n 1"));
+    check(
+        &cluster,
+        &[
+            (&as_shop("raftsman kafka-topics --list"), 0, "orders\n"),
+            (&as_admin("raftsman acls delete shop --producer -t other"), 1, "no such ACL"),
+            (&as_admin("raftsman users delete shop"), 0, "would get its 4 ACLs"),
+            (&as_admin("raftsman acls delete shop --all | grep -c Deleted"), 0, "4\n"),
+            (&as_admin("raftsman users delete admin"), 1, "your own user"),
+        ],
+    );
+}
