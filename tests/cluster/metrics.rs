@@ -280,6 +280,8 @@ fn series_of(pages: &[String]) -> Series {
     series.insert("raftsman_certificate_expiry_time_seconds".to_owned(), BTreeSet::from(["listener".to_owned()]));
     // A healthy node does not report this metric. The tests of `http` check its name and labels.
     series.insert("raftsman_condition".to_owned(), ["condition", "severity"].map(str::to_owned).into());
+    // No member has timed out.
+    series.insert("raftsman_group_member_timeouts_total".to_owned(), BTreeSet::from(["group".to_owned()]));
     for line in pages.iter().flat_map(|page| page.lines()).filter(|line| !line.starts_with('#')) {
         let Some((sample, _)) = line.rsplit_once(' ') else { continue };
         let (name, labels) = sample.split_once('{').unwrap_or((sample, ""));

@@ -52,6 +52,7 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("avro.json", order("")),
         ("open.json", r#"{"type":"object"}"#.to_owned()),
         ("id.proto", "syntax = \"proto3\"; message Id { int32 id = 1; }".to_owned()),
+        ("lost.proto", "syntax = \"proto3\"; import \"absent.proto\"; message Lost { Id id = 1; }".to_owned()),
         ("order.proto", "syntax = \"proto3\"; import \"id.proto\"; message Order { Id id = 1; }".to_owned()),
         ("order.txt", order("")),
     ] {
@@ -61,7 +62,8 @@ fn files_are_checked_and_compared_with_exit_codes() {
         ("check 1.avsc 3.AVSC open.json id.proto", 0, "id.proto is valid."),
         ("check avro.json 1.avsc", 1, "add --format avro"),
         ("check --format Avro avro.json order.txt", 0, "order.txt is valid."),
-        ("check order.proto", 1, "id.proto"),
+        ("check order.proto", 0, "order.proto is valid."),
+        ("check lost.proto", 1, "absent.proto"),
         ("check order.proto --reference id.proto", 0, "order.proto is valid."),
         ("check id.proto order.proto --reference ./id.proto", 0, "order.proto is valid."),
         ("check 1.avsc --reference a=1.avsc --reference a=2.avsc", 2, "two references are named a"),

@@ -34,6 +34,11 @@ fn an_incompatible_schema_is_no_dead_end_and_produce_warns_of_other_forms() {
             ("raftsman schemas delete a-value --permanent; raftsman schemas show --id 1", 1, "Deleted subject"),
             ("raftsman schemas delete a-value", 1, "40401"),
             (PROTOBUF, 0, "common/money.proto is version 1"),
+            (
+                "raftsman schemas check order.proto; raftsman schemas check order.proto --subject shop.Order",
+                0,
+                "compatible",
+            ),
             (&order("--subject shop.Order --message Oder"), 1, "no message Oder"),
             (&order("--subject shop.Order --message Order"), 0, "with schema"),
             (&order("--subject shop.Order"), 0, "WARN the recent values of orders are of the message Order"),
@@ -44,6 +49,7 @@ fn an_incompatible_schema_is_no_dead_end_and_produce_warns_of_other_forms() {
                 1,
                 "0",
             ),
+            ("raftsman produce users -k 42 --tombstone", 0, "--key-type long"),
             ("raftsman produce users -k 42 --tombstone", 0, "--key-type long"),
         ],
     );
@@ -63,6 +69,9 @@ fn records_and_offsets_are_removed_only_as_shown() {
             ("echo $(raftsman consume prices --latest --values).", 0, "3 4.\n"),
             ("echo $(raftsman consume prices --latest --values -w '$value = 1').", 0, ".\nFound 0 of 2"),
             ("raftsman topics trim prices --before 2 --dry-run", 0, "would delete up to 2 records"),
+            ("raftsman topics trim prices --before -1M", 2, "months or minutes"),
+            ("raftsman topics trim prices --before 2999-01-01", 2, "in the future"),
+            ("raftsman topics create wide -p 2; raftsman topics trim wide --before 0", 1, "needs --partition"),
             ("raftsman topics trim prices --before 99", 1, "Nothing was deleted"),
             ("raftsman topics trim prices --before -3 --json", 0, r#""new_start_offset":2"#),
             ("raftsman topics trim prices --before 1", 0, "nothing to delete"),
@@ -87,10 +96,10 @@ fn a_denied_user_is_told_the_line_that_grants_the_permission() {
     let as_shop = |script: &str| as_admin(&format!("{script} --profile shop"));
     let succeeds = |script: String| wait_until(&script, WAIT_TIMEOUT, || run(&cluster, &script).0 == Some(0));
     let profiles = format!(
-        r#"raftsman profile create admin --command-config {admin}
-        raftsman profile create shop --command-config {admin} -X 'sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="shop" password="a secret";'"#
+        r#"raftsman profile create admin --command-config {admin}; printf '%s\n' 'a "secret\' > secret.txt
+        raftsman profile create shop --command-config {admin} --user shop --password-file secret.txt"#
     );
-    let create = "raftsman topics create orders; echo 'a secret' | raftsman users create shop --password-file -";
+    let create = "raftsman topics create orders; raftsman users create shop --password-file - < secret.txt";
     check(&cluster, &[(&profiles, 0, ""), (&as_admin(create), 0, "Created user shop.")]);
     succeeds(as_shop("raftsman topics list"));
     let produce = as_shop("echo a | raftsman produce orders --raw");

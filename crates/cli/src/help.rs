@@ -59,16 +59,17 @@ pub fn with_overview(root: Command) -> Command {
     kafkas.sort_unstable();
     let style = root.get_styles().get_header();
     let mut template = "{about}\n\n{usage-heading} {usage}\n".to_owned();
-    for (task, names) in TASKS {
+    for (task, names) in
+        TASKS.into_iter().chain([("Kafka's tools, with Kafka's flags and output, and --profile", &kafkas[..])])
+    {
         template += &format!("\n{style}{task}:{style:#}\n");
         let width = names.iter().map(|name| name.len()).max().unwrap_or_default();
         for command in names.iter().filter_map(|name| root.find_subcommand(name)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = about.split(", as kafka-").next().unwrap_or_default();
             template += &format!("  {:width$}  {about}\n", command.get_name());
         }
     }
-    template += &format!("\n{style}Kafka's tools, with Kafka's flags and output, and --profile:{style:#}\n");
-    kafkas.chunks(3).for_each(|names| template += &format!("  {}\n", names.join(", ")));
     template += &format!("\n{style}Learn more:{style:#}\n  help  Explain a command, as in `raftsman help topics`\n");
     template += &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}");
     root.help_template(template).after_help(EXAMPLES)

@@ -33,6 +33,7 @@ tests:
       - {series: 'raftsman_group_member_timeouts_total{namespace="a", instance="kafka-0", group="billing"}', values: 1+1x10}
       - {series: 'raftsman_group_member_timeouts_total{namespace="a", instance="kafka-0", group="shipping"}', values: 1x5 2x5}
     alert_rule_test:
+      - {eval_time: 1m, alertname: RaftsmanGroupMembersTimeOut, exp_alerts: []}
       - eval_time: 10m
         alertname: RaftsmanGroupMembersTimeOut
         exp_alerts:

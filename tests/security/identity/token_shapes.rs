@@ -146,11 +146,11 @@ fn bearer(provider: &MockProvider) -> String {
 fn check_every_path(shape: &Shape) {
     let rig = Rig::prepare(shape).start();
     let has_group = shape.claims.contains("staff");
+    let (session, bearer) = (rig.sign_on(), bearer(&rig.provider));
     let printed = rig.log_in(shape.flags).expect("the login succeeds");
     let groups = printed.split_once("Principal: User:ann\nGroups: ").unwrap_or_else(|| panic!("{printed}")).1;
     assert!(groups.contains(if has_group { "staff" } else { "unknown" }), "{printed}");
     rig.expire_token();
-    let (session, bearer) = (rig.sign_on(), bearer(&rig.provider));
     for (topic, is_allowed) in [("open", true), ("team", has_group), ("salaries", false)] {
         let subject = format!("/subjects/{topic}-value/versions");
         for (listener, header, path, body) in [

@@ -120,7 +120,7 @@ fn other_clients(directory: &Path, bootstrap: &str) -> String {
         "  kcat -F {} -b {bootstrap} -C -t orders\n\
          The cluster is secured: a client needs TLS, SCRAM-SHA-512 authentication, and ACLs.\n\
          These files authenticate as the super user {ADMIN}.\n\
-         Create more users with kafka-configs, and grant them permissions with kafka-acls.",
+         Create more users with `raftsman users`, and grant them permissions with `raftsman acls`.",
         directory.join(LIBRDKAFKA_CLIENT).display()
     )
 }

@@ -54,13 +54,14 @@ fn look_up(pages: &[Page], query: &str) -> Result<String, Failure> {
     if !sections.is_empty() {
         return Ok(sections.join("\n"));
     }
-    if let Some(found) = search(pages, query).ok().filter(|_| page.is_none()) {
-        return Ok(format!("No page or section is named {query}. These lines mention it:\n{found}"));
-    }
     let headings = pages.iter().flat_map(Page::lines).map(|line| line.heading);
     let mut names = Vec::from_iter(pages.iter().map(Page::name).chain(headings));
     names.dedup();
     let meant = page.map(Page::name).or_else(|| similar(query, names.iter().copied()));
+    let is_typo = page.is_some() || meant.is_some_and(|meant| meant.starts_with(query));
+    if let Some(found) = search(pages, query).ok().filter(|_| !is_typo) {
+        return Ok(format!("No page or section is named {query}. These lines mention it:\n{found}"));
+    }
     let tip = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
     Err(Failure::Message(format!(
         "the manual has no page, section or alert {query}{tip}\n\

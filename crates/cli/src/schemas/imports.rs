@@ -9,6 +9,10 @@ use raftsman_tools::schema_registry::read_schema_file;
 /// Every registry has the files below these directories.
 const BUILT_IN: [&str; 3] = ["google/protobuf/", "google/type/", "confluent/"];
 
+pub fn is_built_in(import: &str) -> bool {
+    BUILT_IN.iter().any(|start| import.starts_with(start))
+}
+
 /// The paths in the `import` statements.
 pub fn names_in(mut text: &str) -> Vec<String> {
     let (mut names, mut statement) = (Vec::new(), String::new());
@@ -54,7 +58,7 @@ pub fn find(
         open.push((name, text, imports));
         // As for protoc, an import cannot leave its directory.
         let is_inside = Path::new(&import).components().all(|part| matches!(part, Component::Normal(_)));
-        let is_wanted = is_inside && !is_known(&import) && !BUILT_IN.iter().any(|start| import.starts_with(start));
+        let is_wanted = is_inside && !is_known(&import) && !is_built_in(&import);
         let path = directories.iter().map(|directory| directory.join(&import)).find(|path| path.is_file());
         if let Some(path) = path.filter(|_| is_wanted && seen.insert(import.clone())) {
             let text = read_schema_file(&path)?;

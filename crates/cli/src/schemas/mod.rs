@@ -163,7 +163,8 @@ fn respond(arguments: &SchemasArguments) -> Result<bool, Failure> {
             Action::Compare { level, files } => compare(&Parser::new(arguments)?, *level, files),
             Action::Check { subject: Some(subject), files } => {
                 let client = registry.client().await?;
-                Destination::new(&client, subject, registered, *format).await?.check(files).await
+                let references = remote::with_registered_imports(&client, subject, registered, files).await?;
+                Destination::new(&client, subject, &references, *format).await?.check(files).await
             }
             Action::Register { subject, normalize, import_path, file } => {
                 let client = registry.client().await?;
@@ -239,7 +240,24 @@ impl Parser {
 
     /// The inner error says why the file is no valid schema.
     fn parse(&self, path: &Path) -> Result<Result<Schema, String>, Failure> {
-        self.parse_text(path, &read_schema_file(path)?)
+        let text = read_schema_file(path)?;
+        let parsed = self.parse_text(path, &text)?;
+        if parsed.is_ok() || !self.is_protobuf(path) {
+            return Ok(parsed);
+        }
+        let references = [self.references.clone(), self.find_imports(path, &text, &[])?].concat();
+        Parser { references, ..*self }.parse_text(path, &text)
+    }
+
+    fn is_protobuf(&self, path: &Path) -> bool {
+        self.format.or_else(|| format_of(path)) == Some(Format::Protobuf)
+    }
+
+    /// The imported files that no reference names. By default, they are beside the file.
+    fn find_imports(&self, path: &Path, text: &str, directories: &[PathBuf]) -> Result<Vec<(String, String)>, Failure> {
+        let beside = [path.parent().unwrap_or(path).to_owned()];
+        let is_known = |name: &str| self.references.iter().any(|(known, _)| known == name);
+        imports::find(text, if directories.is_empty() { &beside } else { directories }, &is_known)
     }
 
     fn parse_text(&self, path: &Path, text: &str) -> Result<Result<Schema, String>, Failure> {

@@ -149,6 +149,25 @@ pub async fn show(
     Ok(true)
 }
 
+/// Adds the imports of Protobuf files that are registered with their paths as subjects, as `register` leaves them.
+pub async fn with_registered_imports(
+    client: &RegistryClient,
+    subject: &Subject,
+    given: &[Reference],
+    files: &[PathBuf],
+) -> Result<Vec<Reference>, Failure> {
+    let mut references = given.to_vec();
+    for path in files.iter().filter(|path| given.is_empty() && format_of(path) == Some(Format::Protobuf)) {
+        for name in imports::names_in(&read_schema_file(path)?).into_iter().filter(|name| !imports::is_built_in(name)) {
+            // The parser reports an import that is missing.
+            if references.iter().all(|it| it.name != name) && client.versions(&subject.resolve(&name)).await.is_ok() {
+                references.push(Reference { subject: name.clone(), name, version: LATEST });
+            }
+        }
+    }
+    Ok(references)
+}
+
 /// A subject to which files are offered, with the references that all of them get.
 pub struct Destination<'a> {
     client: &'a RegistryClient,
@@ -183,7 +202,7 @@ impl<'a> Destination<'a> {
 
     /// Registers the files that a Protobuf file imports and that no reference names yet, unless one is invalid.
     pub async fn register_imports(&mut self, path: &Path, directories: &[PathBuf]) -> Result<bool, Failure> {
-        if self.parser.format.or_else(|| format_of(path)) != Some(Format::Protobuf) {
+        if !self.parser.is_protobuf(path) {
             let why = "--import-path is only for Protobuf; --registered names other references";
             return if directories.is_empty() { Ok(true) } else { Err(Failure::Usage(why.to_owned())) };
         }
@@ -191,9 +210,7 @@ impl<'a> Destination<'a> {
         if self.parser.parse_text(path, &text)?.is_ok() {
             return Ok(true);
         }
-        let beside = [path.parent().unwrap_or(path).to_owned()];
-        let is_known = |name: &str| self.parser.references.iter().any(|(known, _)| known == name);
-        let files = imports::find(&text, if directories.is_empty() { &beside } else { directories }, &is_known)?;
+        let files = self.parser.find_imports(path, &text, directories)?;
         self.parser.references.extend(files.iter().cloned());
         if self.read(path)?.is_none() {
             complain!("--import-path names the directory of imported files, and --registered a subject that has one.");

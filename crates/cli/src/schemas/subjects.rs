@@ -45,6 +45,11 @@ pub async fn delete(client: &RegistryClient, arguments: &Delete, output: Output)
     let Delete { subject, number, permanent, yes } = arguments;
     let mut number = *number;
     if number == Some(LATEST) {
+        if *permanent {
+            let why =
+                "--permanent needs a version's number, because `latest` skips the versions that are deleted already";
+            return Err(Failure::Usage(why.to_owned()));
+        }
         let Some((latest, ..)) = unless_missing(client.version(subject, LATEST).await)? else { return Ok(false) };
         number = Some(latest);
     }

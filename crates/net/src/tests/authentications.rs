@@ -224,7 +224,7 @@ fn one_token_serves_all_connections() {
 fn a_rejection_of_the_provider_is_final_and_shows_no_secret() {
     let tokens = Endpoint::start(&[(401, r#"{"error": "invalid_client", "error_description": "secret"}"#)], None);
     let error = bearer(tokens.provider()).prepare().unwrap_err();
-    assert!(error.ends_with("401 Unauthorized (invalid_client)") && !error.contains("secret"), "{error}");
+    assert!(error.ends_with("401 Unauthorized (invalid_client: [hidden])") && !error.contains("secret"), "{error}");
     assert_eq!(tokens.requests.lock().len(), 1);
 }
 

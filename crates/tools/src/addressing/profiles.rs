@@ -21,15 +21,18 @@ use crate::output::{complain, say};
 use crate::private_file::write_private;
 use crate::saved_credentials::CredentialsFile;
 use crate::schema_registry::URL;
+use crate::short::users::read_password;
 
 /// The file with the name of the selected profile.
 const SELECTED: &str = "selected";
+const JAAS_CONFIG: &str = "sasl.jaas.config";
 const EXTENSION: &str = ".properties";
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   raftsman profile create staging --bootstrap-server kafka.example.com:9092
   raftsman profile create production --command-config client.properties
+  raftsman profile create billing --command-config admin.properties --user billing --password-file secret.txt
   raftsman profile use staging
   raftsman topics list --profile production")]
 pub struct Arguments {
@@ -75,9 +78,40 @@ struct Create {
     /// A client property; may be repeated.
     #[arg(short = 'X', long, value_name = "KEY=VALUE", value_parser = key_value)]
     command_property: Vec<(String, String)>,
+    /// Authenticate as this user, with the mechanism and the TLS settings of the other flags.
+    #[arg(long, value_name = "NAME", requires = "password_file")]
+    user: Option<String>,
+    /// The file with that user's password, or - for standard input.
+    #[arg(long, value_name = "FILE", requires = "user")]
+    password_file: Option<PathBuf>,
     /// Replace an existing profile.
     #[arg(long)]
     force: bool,
+}
+
+impl Create {
+    /// Those of `-X` and of `--user`.
+    fn properties(&self) -> Result<Vec<(String, String)>, Failure> {
+        let mut flags = self.command_property.clone();
+        let Some((user, path)) = self.user.as_ref().zip(self.password_file.as_ref()) else { return Ok(flags) };
+        let given = Properties::new(read_values(self.command_config.as_deref(), &flags)?);
+        let [protocol, mechanism] =
+            ["security.protocol", "sasl.mechanism"].map(|key| given.get(key).unwrap_or_default().to_ascii_uppercase());
+        let module = match (protocol.starts_with("SASL_"), mechanism.as_str()) {
+            (true, "PLAIN") => "plain.PlainLoginModule",
+            (true, "SCRAM-SHA-256" | "SCRAM-SHA-512") => "scram.ScramLoginModule",
+            _ => {
+                let remedy = "-X security.protocol=SASL_SSL -X sasl.mechanism=SCRAM-SHA-512";
+                return Err(Failure::Usage(format!("--user needs SASL with a password, as with {remedy}")));
+            }
+        };
+        let [user, password] =
+            [user, &read_password(path)?].map(|text| text.replace('\\', "\\\\").replace('"', "\\\""));
+        let config =
+            format!("org.apache.kafka.common.security.{module} required username=\"{user}\" password=\"{password}\";");
+        flags.push((JAAS_CONFIG.to_owned(), config));
+        Ok(flags)
+    }
 }
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
@@ -179,8 +213,12 @@ impl Profiles {
             return Err(Failure::Usage(format!("profile {name} exists: edit {}, or add --force", path.display())));
         }
         // Unusable security settings fail now instead of in each command.
-        ClientProperties::read(create.command_config.as_deref(), &create.command_property)?;
-        let mut values = read_values(create.command_config.as_deref(), &create.command_property)?;
+        let flags = create.properties()?;
+        ClientProperties::read(create.command_config.as_deref(), &flags)?;
+        let mut values = read_values(create.command_config.as_deref(), &flags)?;
+        if values.contains_key(JAAS_CONFIG) && values.contains_key("sasl.username") {
+            complain!("WARN {JAAS_CONFIG} takes precedence over sasl.username; --user replaces it");
+        }
         values.extend(create.bootstrap_server.clone().map(|servers| (SERVERS.to_owned(), servers)));
         values.extend(create.registry.clone().map(|url| (URL.to_owned(), url)));
         if !values.contains_key(SERVERS) {

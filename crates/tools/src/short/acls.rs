@@ -93,8 +93,8 @@ struct Grant {
     /// Topics, separated by commas.
     #[arg(short, long, value_delimiter = ',')]
     topic: Vec<String>,
-    /// A consumer or share group; may be repeated.
-    #[arg(short, long)]
+    /// Consumer or share groups, separated by commas.
+    #[arg(short, long, value_delimiter = ',')]
     group: Vec<String>,
     /// A transactional ID; may be repeated.
     #[arg(long, value_name = "ID")]
@@ -135,11 +135,14 @@ fn host(text: &str) -> Result<String, &'static str> {
 impl Grant {
     fn acls(&self) -> Result<BTreeSet<Acl>, String> {
         let mut resources = Vec::from_iter(self.topic.iter().map(|name| Resource::Topic(name.trim())));
-        resources.extend(self.group.iter().map(|name| Resource::Group(name)));
+        resources.extend(self.group.iter().map(|name| Resource::Group(name.trim())));
         resources.extend(self.transactional_id.iter().map(|name| Resource::TransactionalId(name)));
         resources.extend(self.cluster.then_some(Resource::Cluster));
         let mut acls = BTreeSet::new();
         for resource in resources {
+            if resource.name().is_empty() {
+                return Err("a name is empty".to_owned());
+            }
             let is_prefix = self.prefixed && resource != Resource::Cluster;
             if resource.name().ends_with('*') && (is_prefix || resource.name() != "*") {
                 return Err(format!(

@@ -59,8 +59,7 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let target = arguments.cluster.resolve()?;
     block_on(async {
         let client = target.admin().await?;
-        let needs = [(Operation::Describe, Resource::Cluster)];
-        let mut clients = explained(&client, &needs, arguments.ask(&client).await).await?;
+        let mut clients = arguments.ask(&client).await?;
         if arguments.watch {
             loop {
                 writeln!(stdout(), "{}", arguments.frame(&clients).join("\n")).map_err(Failure::output)?;
@@ -81,16 +80,18 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
 
 impl Arguments {
     async fn ask(&self, client: &Client) -> Result<ConnectedClients, Failure> {
-        let mut clients = client.describe_clients().await?;
+        let needs = |resource| [(Operation::Describe, resource)];
+        let clients = client.describe_clients().await.map_err(Failure::from);
+        let mut clients = explained(client, &needs(Resource::Cluster), clients).await?;
         let host = self.host.map(|address| address.to_canonical().to_string());
         let (topic, user, group) = (self.topic.as_deref(), self.user.as_deref(), self.group.as_deref());
         clients.filter(ClientFilter { topic, user, group, host: host.as_deref() });
         // A client can fail to write to a topic that does not exist.
         if let Some(topic) = topic.filter(|_| clients.count() == 0 && !self.watch) {
-            super::find_topic(client, topic).await?;
+            explained(client, &needs(Resource::Topic(topic)), super::find_topic(client, topic).await).await?;
         }
         if let Some(group) = group.filter(|_| clients.count() == 0 && !self.watch) {
-            super::groups::existing(client, group).await?;
+            explained(client, &needs(Resource::Group(group)), super::groups::existing(client, group).await).await?;
         }
         Ok(clients)
     }

@@ -111,6 +111,9 @@ async fn perform(client: &Client, action: &Action, servers: &str, format: Format
                     "group {name} has no offsets for {topic}, so nothing was deleted"
                 )));
             }
+            if group.kind == Kind::Share {
+                complain!("WARN a share group without offsets may deliver its finished jobs again");
+            }
             confirm(*yes, &format!("Delete the offsets of {name} for {} from {servers}", topics.join(", ")))?;
             delete_offsets(client, &group, topics).await?;
             format.done("Altered", "group", name);

@@ -100,13 +100,7 @@ pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failu
             Action::Create(arguments) => create(client, arguments, format).await,
             Action::Describe { topic, all } => describe(client, topic, *all, format).await,
             Action::Alter(arguments) => alter(client, arguments, servers, format).await,
-            Action::Trim(arguments) => match find_topic(client, &arguments.topic).await {
-                Ok(topic) if is_internal(&arguments.topic, &topic) => {
-                    Err(Failure::Message("the cluster keeps its own state in this topic, so it is not trimmed".into()))
-                }
-                Ok(_) => trim(client, arguments, servers, format).await,
-                Err(failure) => Err(failure),
-            },
+            Action::Trim(arguments) => trim(client, arguments, servers, format).await,
             Action::Delete { topics, force, yes } => {
                 let question = format!("Delete {} with all records from {servers}", topics.join(", "));
                 delete(client, topics, *force, || confirm(*yes, &question), format).await
@@ -162,7 +156,7 @@ async fn delete(
 }
 
 /// Kafka's protocol does not mark the registry's topic.
-fn is_internal(name: &str, topic: &TopicMetadata) -> bool {
+pub(super) fn is_internal(name: &str, topic: &TopicMetadata) -> bool {
     topic.is_internal || name == raftsman_schemas::registry::TOPIC
 }
 
@@ -229,7 +223,7 @@ pub(super) async fn warn_of_single_replica(client: &Client, what: &str, name: &s
     }
 }
 
-fn resource(topic: &str) -> ConfigResource {
+pub(super) fn resource(topic: &str) -> ConfigResource {
     ConfigResource { kind: ResourceKind::Topic, name: topic.to_owned() }
 }
 

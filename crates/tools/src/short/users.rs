@@ -29,6 +29,7 @@ const PASSWORD_CHARS: usize = 28;
 Examples:
   raftsman users create billing
   raftsman users create billing --password-file secret.txt
+  raftsman profile create billing --command-config admin.properties --user billing --password-file secret.txt
   raftsman users delete billing")]
 pub struct Arguments {
     #[command(subcommand)]
@@ -48,7 +49,7 @@ enum Action {
     Create(Password),
     /// Replace a user's password.
     SetPassword(Password),
-    /// Delete a user's password. Its ACLs stay.
+    /// Delete a user's password. Its ACLs and its open connections stay.
     Delete {
         #[arg(value_parser = name)]
         user: String,
@@ -72,7 +73,7 @@ fn name(text: &str) -> Result<String, &'static str> {
     if name.is_empty() { Err("expected a user's name") } else { Ok(name.to_owned()) }
 }
 
-fn read_password(path: &Path) -> Result<String, Failure> {
+pub(crate) fn read_password(path: &Path) -> Result<String, Failure> {
     let text = if path == Path::new("-") { std::io::read_to_string(stdin()) } else { read_text(path) };
     let text = text.map_err(Failure::system(format!("cannot read {}", path.display())))?;
     match text.trim_end_matches(['\r', '\n']) {

@@ -131,7 +131,6 @@ impl Comparison<'_> {
         Comparison { client, unchecked: parts, recent: None }
     }
 
-    /// Warns if no recent record has the same form.
     pub async fn check(&mut self, record: &ProducerRecord, schemas: &Schemas<'_>) {
         let topic = &*record.topic;
         let is_present = |part: &mut Part| if *part == Part::Key { &record.key } else { &record.value }.is_some();
@@ -142,8 +141,8 @@ impl Comparison<'_> {
             };
             let own = forms_of(part, [&record.key, &record.value], &record.headers, schemas);
             let known =
-                Vec::from_iter(recent.iter().flat_map(|it| forms_of(part, [&it.key, &it.value], &it.headers, schemas)));
-            if let Some(usual) = known.first().filter(|_| own.iter().all(|it| !known.contains(it))) {
+                Vec::from_iter(recent.iter().map(|it| forms_of(part, [&it.key, &it.value], &it.headers, schemas)));
+            if let Some(usual) = usual_form(&known, &own) {
                 let (name, (what, remedy)) = (part_name(part), usual.describe(part));
                 let what = printable(&what);
                 complain!(
@@ -152,6 +151,14 @@ impl Comparison<'_> {
             }
         }
     }
+}
+
+/// The most frequent form among the `known` records, if it is clearly more frequent than the `own` one. So an earlier
+/// mistake does not excuse the next.
+fn usual_form<'a>(known: &'a [Vec<Form>], own: &[Form]) -> Option<&'a Form> {
+    let frequency = |form: &Form| known.iter().filter(|forms| forms.contains(form)).count();
+    let usual = known.iter().flatten().rev().max_by_key(|form| frequency(form))?;
+    own.iter().all(|form| 2 * frequency(form) <= frequency(usual)).then_some(usual)
 }
 
 async fn sample(client: &Client, topic: &str) -> Vec<ConsumerRecord> {

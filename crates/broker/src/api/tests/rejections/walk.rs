@@ -19,6 +19,7 @@ const NAMES: [(&str, &str); 3] = [(TOPIC, "ordeal"), (GROUP, "leaders"), (TRANSA
 
 /// The APIs that need no permission. Their requests name no resource.
 const OPEN: &[ApiKey] = &[
+    ApiKey::DescribeCaller,
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
