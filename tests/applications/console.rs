@@ -19,8 +19,9 @@ fn see(browser: &mut Browser, name: &str, words: &[&str]) {
     for theme in ["light", "dark"] {
         browser.evaluate(&format!("document.documentElement.dataset.theme = '{theme}'"));
         let picture = browser.call("Page.captureScreenshot", json!({ "captureBeyondViewport": true }));
-        let bytes = BASE64_STANDARD.decode(picture["data"].as_str().unwrap()).unwrap();
-        std::fs::write(std::path::Path::new(&directory).join(format!("{name}-{theme}.png")), bytes).unwrap();
+        let bytes = BASE64_STANDARD.decode(picture["data"].as_str().expect("text")).expect("base64");
+        std::fs::write(std::path::Path::new(&directory).join(format!("{name}-{theme}.png")), bytes)
+            .expect("it can be written");
     }
 }
 

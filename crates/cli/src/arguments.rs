@@ -45,7 +45,7 @@ pub enum Command {
     #[command(alias = "topic")]
     Topics(crate::topics::Arguments),
     /// Write records from files or standard input to a topic.
-    Produce(short::produce::Arguments),
+    Produce(Box<short::produce::Arguments>),
     /// Print, search or follow the records of a topic.
     Consume(short::consume::Arguments),
     /// Show the lag and history of consumer, share and streams groups; reset or delete them.

@@ -11,6 +11,7 @@ use crate::GroupEvent;
 /// Something that happened to a group or a transactional id. Its `Display` text is always one line, because names from
 /// clients are quoted and escaped.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "most incidents are of the largest variant")]
 pub enum Incident {
     /// Part of a group's history. Only the first change before an assignment starts a rebalance.
     Group {

@@ -62,7 +62,7 @@ pub fn transactions(size: usize) -> Result<Trial> {
     trial.request(
         "DescribeTransactions, one",
         Same,
-        &DescribeTransactionsRequest { transactional_ids: vec![id] },
+        &DescribeTransactionsRequest { transactional_ids: vec![id], ..Default::default() },
         0,
     )?;
     trial.request("ListTransactions", Tenfold, &ListTransactionsRequest::default(), 0)?;

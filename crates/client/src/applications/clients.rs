@@ -27,6 +27,9 @@ pub struct ClientFilter<'a> {
     pub host: Option<&'a str>,
 }
 
+/// A topic's name and whether it is written, with the rate and the idle time.
+type TopicUse<'a> = ((&'a str, bool), (i64, i64));
+
 /// A host, a user and a client ID.
 type Key = (Str, Option<Str>, Str);
 
@@ -192,8 +195,8 @@ impl Row<'_> {
         self.each().map(number).filter(|number| *number >= 0).min()
     }
 
-    /// The name and direction of each topic, with its rate and idle time. The busiest comes first.
-    fn topics(&self) -> Vec<((&str, bool), (i64, i64))> {
+    /// The busiest comes first.
+    fn topics(&self) -> Vec<TopicUse<'_>> {
         let mut topics = BTreeMap::new();
         for used in self.each().flat_map(|it| &it.topics) {
             let (rate, idle_ms) = topics.entry((used.name.as_str(), used.is_write)).or_insert((0, i64::MAX));

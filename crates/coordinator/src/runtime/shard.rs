@@ -58,6 +58,7 @@ pub enum Event<'a, M: Machine> {
 
 /// An action that the shard's driver has to perform. Effects must be performed in the order in which they are emitted.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "effects are performed at once, and never stored")]
 pub enum Effect<M: Machine> {
     /// Append these records together. The next event must be [`Event::Appended`] or
     /// [`Event::NotAppended`], or [`Event::Abandoned`] if the result is unknown.
