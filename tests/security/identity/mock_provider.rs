@@ -20,8 +20,12 @@ pub enum Quirk {
     None,
     /// ID tokens have no claims about the user, who has to be looked up at UserInfo.
     ThinIdToken,
-    /// The same, and UserInfo fails.
+    /// The same, and UserInfo is down.
     BrokenUserInfo,
+    /// The same, and UserInfo responds with a JWT.
+    SignedUserInfo,
+    /// UserInfo rejects the access token, which is for another API.
+    NoUserInfo,
     /// Tokens have the claims only with the scope `groups`.
     GroupsScope,
     /// Discovery offers the scope `groups`, but the clients may not request it.
@@ -79,7 +83,7 @@ fn serve(stream: TcpStream, state: &Mutex<State>) -> io::Result<()> {
     stream.read_exact(&mut body)?;
     let form = form_of(&String::from_utf8_lossy(&body));
     let (status, body) = state.lock().expect("no thread has panicked").respond(&head, form);
-    let body = body.to_string();
+    let body = body.as_str().map_or_else(|| body.to_string(), str::to_owned);
     write!(stream.get_mut(), "HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len())
 }
 
@@ -133,7 +137,9 @@ impl State {
                 }
             }
             "/token" => self.tokens(&form),
-            "/userinfo" if self.quirk != Quirk::BrokenUserInfo && head.contains("Bearer ") => {
+            "/userinfo" if self.quirk == Quirk::BrokenUserInfo => (503, json!({})),
+            "/userinfo" if self.quirk == Quirk::SignedUserInfo => (200, self.access_token().into()),
+            "/userinfo" if self.quirk != Quirk::NoUserInfo && head.contains("Bearer ") => {
                 let mut claims = self.claims.clone();
                 claims["sub"] = "ann".into();
                 (200, claims)
@@ -154,7 +160,7 @@ impl State {
         let is_opaque = self.quirk == Quirk::Audience && !self.request.contains_key("audience");
         let audience =
             if self.quirk == Quirk::SecondAudience { json!(["console", "project"]) } else { json!("console") };
-        let is_thin = [Quirk::ThinIdToken, Quirk::BrokenUserInfo].contains(&self.quirk);
+        let is_thin = [Quirk::ThinIdToken, Quirk::BrokenUserInfo, Quirk::SignedUserInfo].contains(&self.quirk);
         let purpose = json!({ "aud": audience, "azp": "console", "nonce": self.request.get("nonce") });
         let tokens = json!({
             "token_type": "Bearer", "expires_in": 600, "refresh_token": "renew",

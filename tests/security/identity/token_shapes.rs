@@ -35,6 +35,7 @@ shapes! {
         ..PLAIN
     },
     okta: Shape { quirk: Quirk::ThinIdToken, ..PLAIN },
+    signed_user_info: Shape { quirk: Quirk::SignedUserInfo, ..PLAIN },
     dex: Shape { quirk: Quirk::GroupsScope, ..PLAIN },
     entra: Shape {
         quirk: Quirk::ScopeAtRenewal,
@@ -190,14 +191,22 @@ fn the_console_applies_every_deny_if_user_info_fails() {
 }
 
 #[test]
-fn logging_in_fails_unless_the_cluster_accepts_the_token() {
+fn without_user_info_the_setting_decides_what_a_missing_claim_means() {
+    for (settings, expected) in [("", 200), ("groups.unknown.if.missing=true", 403)] {
+        let rig = Rig::prepare(&Shape { quirk: Quirk::NoUserInfo, claims: "{}", settings, ..PLAIN }).start();
+        assert_eq!(rig.write_in_console(&rig.sign_on(), "salaries"), expected, "{settings}");
+    }
+}
+
+#[test]
+fn logging_in_fails_if_the_cluster_rejects_the_token() {
     let mut rig = Rig::prepare(&Shape { quirk: Quirk::Audience, ..PLAIN }).start();
     rig.log_in(" --audience kafka").unwrap();
     let error = rig.log_in(" --audience=").unwrap_err();
     assert!(error.contains("not a JWT") && error.contains("--audience"), "{error}");
     rig.run("topics list").expect("the earlier login is kept");
     rig.cluster.node(1).stop(WAIT_TIMEOUT);
-    assert!(rig.log_in("").unwrap_err().contains("is saved, but"));
+    assert!(rig.log_in("").unwrap().contains("WARN it is unknown whether the cluster accepts"));
 }
 
 #[test]

@@ -89,7 +89,10 @@ impl VerifiedIdToken<'_> {
     /// # Errors
     /// The response is not about this user (section 5.3.2).
     pub fn add_user_info(&mut self, response: &[u8]) -> Result<(), &'static str> {
-        let info: Map<String, Value> = serde_json::from_slice(response).map_err(|_| "its response is not JSON")?;
+        // A signed response comes directly from the provider too, so its signature adds nothing.
+        let signed = || Some(Jwt::read(str::from_utf8(response).ok()?.trim())?.claims);
+        let info: Map<String, Value> =
+            serde_json::from_slice(response).ok().or_else(signed).ok_or("its response is neither JSON nor a JWT")?;
         if info.get("sub") != self.jwt.claims.get("sub") {
             return Err("its claim sub is not that of the ID token");
         }

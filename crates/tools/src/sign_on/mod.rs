@@ -15,7 +15,7 @@ use self::acceptance::Acceptance;
 use crate::addressing::profiles::Profiles;
 use crate::failure::Failure;
 use crate::kafka::{Properties, block_on, read_values, variable};
-use crate::output::say;
+use crate::output::{complain, say};
 use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile, ProviderOptions, SavedCredentials};
 
 #[derive(Debug, Args)]
@@ -99,7 +99,7 @@ pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
         let user = match acceptance::check(&path, &amendments, tokens.access_token()).await {
             Acceptance::Accepted(user) => Ok(user),
             Acceptance::Rejected(why) => return Err(Failure::Message(why)),
-            // The token may be fine, and another login would need the browser again.
+            // The token may be fine, or be meant only for `--print-token`.
             Acceptance::Unknown(why) => Err(why),
         };
         let _lock = file.lock().await?;
@@ -109,14 +109,14 @@ pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
     if profiles.selected()?.is_none() {
         profiles.select(Some(&name))?;
     }
-    let user = user.map_err(|why| {
-        Failure::Message(format!("the login is saved, but it is unknown whether the cluster accepts its token: {why}"))
-    })?;
     match profiles.selected()?.as_ref() == Some(&name) {
         true => say!("Logged in. Commands use {name} by default."),
         false => say!("Logged in. Add --profile {name} to commands, or run `raftsman profile use {name}`."),
     }
-    user.iter().for_each(|line| say!("{line}"));
+    match user {
+        Ok(lines) => lines.iter().for_each(|line| say!("{line}")),
+        Err(why) => complain!("WARN it is unknown whether the cluster accepts the token: {why}"),
+    }
     Ok(ExitCode::SUCCESS)
 }
 

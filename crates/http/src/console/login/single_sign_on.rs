@@ -207,9 +207,16 @@ impl RelyingParty {
         url: &str,
         access_token: Option<&str>,
     ) -> Result<(), String> {
-        let access_token = access_token.ok_or("the provider has sent no access token")?;
-        let response = self.config.provider.user_info(url, access_token).await.map_err(|error| error.text)?;
-        Ok(token.add_user_info(&response)?)
+        let Some(access_token) = access_token else { return Ok(()) };
+        match self.config.provider.user_info(url, access_token).await {
+            Ok(response) => Ok(token.add_user_info(&response)?),
+            // Entra rejects every token for another API. Such a provider has no claims beyond the ID token's.
+            Err(error) if error.is_rejection => {
+                tracing::warn!("the ID token of a login lacks the user's name or groups, and {error}");
+                Ok(())
+            }
+            Err(error) => Err(error.text),
+        }
     }
 
     /// Exchanges a code for an ID token. The provider accepts each code once.
