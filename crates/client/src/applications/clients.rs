@@ -183,7 +183,8 @@ impl Row<'_> {
     }
 
     fn is_tool(&self) -> bool {
-        ["raftsman-admin", "raftsman-console", "raftsman-health", "raftsman-produce"].contains(&self.key.2.as_str())
+        ["raftsman-admin", "raftsman-console", "raftsman-health", "raftsman-produce", "raftsman-cluster"]
+            .contains(&self.key.2.as_str())
     }
 
     fn sum(&self, number: fn(&DescribedClient) -> i64) -> i64 {
