@@ -10,8 +10,8 @@ use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 pub(crate) const DEFAULT_REPLICATION_FACTOR: i16 = 3;
 pub(crate) const DEFAULT_MIN_ISR: i32 = 2;
 
-/// The defaults of an internal topic are lowered for the nodes that the configuration names. Restores Kafka's defaults if
-/// enough further brokers have registered.
+/// Restores Kafka's default replication of an internal topic if enough brokers have registered. The defaults were
+/// lowered to fit the number of nodes that the configuration names, but more brokers may have joined.
 pub(crate) fn raise_defaults(mut new: CreatableTopic, config: &BrokerConfig, brokers: usize) -> CreatableTopic {
     let offsets = node::OFFSETS_TOPIC_REPLICATION_FACTOR;
     let transactions = node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR;

@@ -70,8 +70,11 @@ impl<S: Node> Context<S> {
         self.run_authorizer(|authorizer, image| authorizer.is_authorized_by_either(image, &self.caller, first, second))
     }
 
-    /// Whether the caller may find a group's coordinator and fetch its offsets. A redrive's journal has the last part of
-    /// the redrive's record, so a caller who read only the record would repeat jobs.
+    /// Whether the caller may find a group's coordinator and fetch its offsets.
+    ///
+    /// A redrive stores its progress in a share group (`RECORD_SUFFIX`), and the most recent part of that progress in a
+    /// journal group (`JOURNAL_SUFFIX`). Describe on the share group therefore also allows reading the journal's
+    /// offsets. A caller who could read only the share group would redrive some jobs twice.
     pub fn may_fetch_offsets(&self, group: &str) -> bool {
         let own = (Operation::Describe, Resource::Group(group));
         match group.strip_suffix(JOURNAL_SUFFIX).map(|queue| format!("{queue}{RECORD_SUFFIX}")) {

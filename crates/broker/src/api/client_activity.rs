@@ -10,7 +10,9 @@ use super::Context;
 use crate::clients::{Direction, Failure, Subject, is_routine};
 
 impl<S> Context<S> {
-    /// `Read` on a group is the permission of members and of those who commit.
+    /// Records an authorization result in the connection's activity. A denial is recorded as a failure. A granted
+    /// `Read` on a group shows that the client uses the group, because members and clients that commit offsets need
+    /// that permission.
     pub(super) fn note_authorization(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool) {
         match (operation, resource) {
             _ if !is_allowed => {
@@ -23,7 +25,8 @@ impl<S> Context<S> {
         }
     }
 
-    /// Counts the request, and notes the response's error unless the handler has explained a failure.
+    /// Counts the request, and records the response's error, unless the handler has already recorded a failure for this
+    /// request.
     pub(super) fn note_response(&self, version: i16, error: Option<ErrorCode>, now: Instant) {
         let Some(clients) = &self.connection.clients else { return };
         self.connection.activity.0.lock().on_request(self.api, version, clients.time_of(now));
@@ -48,7 +51,9 @@ impl Context {
         topics.for_each(|(topic, bytes)| activity.on_records(topic, Direction::Read, bytes, now));
     }
 
-    /// A denial has been noted and logged already. A retriable error is the cluster's fault, which is logged where it occurs.
+    /// Records a rejected write in the connection's activity, and logs it. Authorization errors are skipped, because
+    /// they have already been recorded and logged. Retriable errors other than CORRUPT_MESSAGE are not logged here,
+    /// because they are caused by a problem in the cluster, which is logged where it occurs.
     pub(super) fn note_rejected_write(&self, topic: &str, code: ErrorCode, reason: &str) {
         use ErrorCode::*;
         if is_routine(code) || matches!(code, TopicAuthorizationFailed | TransactionalIdAuthorizationFailed) {

@@ -59,8 +59,9 @@ impl<'a> ClusterView<'a> {
         self.forwarding_broker([self.image.controller.map(|(id, _)| id), Some(self.this_broker)])
     }
 
-    /// Returns the broker that the client should send admin requests to, which is this one if possible. librdkafka asks
-    /// again only after it has lost its last connection, so it would keep trying any other broker after that has failed.
+    /// Returns the broker that the client should send admin requests to, which is this broker if possible. librdkafka
+    /// looks the controller up again only after it has lost its last connection. If another broker were returned,
+    /// librdkafka would keep trying that broker after it has failed.
     pub(crate) fn admin_target(&self) -> BrokerId {
         self.forwarding_broker([Some(self.this_broker), self.image.controller.map(|(id, _)| id)])
     }

@@ -154,7 +154,8 @@ impl ClientConnection {
     }
 }
 
-/// An OffsetCommit overlaps only with its own kind, so that it is never stored before records that precede it.
+/// Whether a request may start while the connection's previous request is still running. An OffsetCommit overlaps only
+/// with other OffsetCommit requests, so that it is never stored before records that the client produced earlier.
 fn may_overlap(previous: Option<&Api>, api: &Api) -> bool {
     let is_commit = |api: &Api| api.key == ApiKey::OffsetCommit;
     api.overlaps && previous.is_none_or(|previous| !previous.overlaps || is_commit(previous) == is_commit(api))
@@ -177,7 +178,8 @@ impl ConnectionDispatcher for ClientConnection {
     fn on_rejected(&mut self, code: ErrorCode, reason: &str) {
         let subject = if code == ErrorCode::SaslAuthenticationFailed { Subject::None } else { Subject::Any };
         let (now, mut activity) = (self.state.clients.now(), self.shared.activity.0.lock());
-        // Closing the connection is how a write with acks=0 is rejected, and that rejection has the real error.
+        // The broker rejects a write with acks=0 by closing the connection. That rejection has already been recorded
+        // with its actual error, so do not record the close as a second failure.
         let is_explained = |it: &Failure| it.api == Some(ApiKey::Produce) && now.since(it.at) < Duration::from_secs(1);
         if activity.lowest_acks != Some(0) || !activity.failures.last().is_some_and(is_explained) {
             activity.on_failure(Failure::new(None, code, subject, reason, now));

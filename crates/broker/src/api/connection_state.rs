@@ -32,10 +32,10 @@ pub struct ConnectionState {
     pub clients: Option<Arc<Clients>>,
 }
 
-/// The Metadata and FindCoordinator requests that wait for earlier requests of their connection.
+/// The Metadata and FindCoordinator requests (lookups) that wait for earlier requests of their connection.
 ///
-/// A fetch stops waiting for records when there is one, because its client is probably looking for a new leader or
-/// coordinator. librdkafka even drops a new coordinator, again and again, while FindCoordinator takes longer than
+/// A fetch stops waiting for records when a lookup is queued, because the client is probably looking for a new leader
+/// or coordinator. librdkafka even drops a new coordinator repeatedly, for as long as FindCoordinator takes longer than
 /// `retry.backoff.ms` and an offset commit is being retried.
 #[derive(Default)]
 pub struct QueuedLookups {

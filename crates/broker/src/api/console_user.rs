@@ -89,7 +89,8 @@ const SAMPLING_REQUESTS: &[ApiKey] = &[
     ApiKey::DescribeShareGroupOffsets,
 ];
 
-/// Stands in place of the names of groups, which have no control characters.
+/// The placeholder in a client id for a user whose groups are unknown. It cannot be mistaken for a group name, because
+/// group names contain no control characters.
 const UNKNOWN_GROUPS: &str = "\x01";
 
 const PROXY_CLIENT_ID: &str = "raftsman-http-proxy";
@@ -119,8 +120,9 @@ pub fn proxy_client_id(incarnation: IncarnationId, user: &Caller) -> String {
     impersonating_client_id(PROXY_CLIENT_ID, incarnation, user)
 }
 
-/// Names all of the user's groups, because a client can outlive a change of the ACLs. Authentication limits their size,
-/// and rejects names with the control characters that are the separators here.
+/// Builds the client id that impersonates `user`. The id lists all of the user's groups, because the ACLs can change
+/// while the client is in use. Authentication limits the size of the groups, and rejects group names that contain the
+/// control characters used as separators here.
 fn impersonating_client_id(client_id: &str, incarnation: IncarnationId, user: &Caller) -> String {
     let groups = match user.groups.names() {
         [] if user.groups.is_unknown() => format!("Groups:{UNKNOWN_GROUPS}\0;"),

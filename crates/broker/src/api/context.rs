@@ -68,8 +68,9 @@ impl Context {
         }
     }
 
-    /// Like [`request_context`](Self::request_context), for a request of a transactional producer. KafkaJS fails such a
-    /// request if its connection closes. It does not name its software, and uses version 1 of all these APIs.
+    /// Like [`request_context`](Self::request_context), for a request of a transactional producer. KafkaJS does not
+    /// retry such a request if its connection closes. KafkaJS is recognized because it sends no software name, and uses
+    /// version 1 of all these APIs.
     pub(super) fn producer_context(&self, version: i16) -> RequestContext {
         RequestContext {
             is_retried: version != 1 || self.connection.software.get().is_some(),

@@ -52,7 +52,8 @@ impl<'a> RequestFaults<'a> {
         let began = Instant::now();
         for (id, action) in &actions {
             let Action::Delay(ms) = action else { continue };
-            // Removing the fault releases the response, so that the connection works after the test's block.
+            // Removing the fault ends the delay, so that the connection works again once the test leaves the block of
+            // code that injected the fault.
             while let Some(rest) = Duration::from_millis(*ms).checked_sub(began.elapsed()).filter(|it| !it.is_zero())
                 && self.file.read().is_ok_and(|faults| faults.by_id.contains_key(id))
             {

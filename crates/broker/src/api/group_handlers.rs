@@ -110,8 +110,9 @@ pub(super) fn subscriber(ctx: &Context) -> Subscriber {
     Subscriber { caller: ctx.caller.clone(), authorizer: ctx.authorizer().clone() }
 }
 
-/// The reason to close the connection if the coordinator's reply is no response to the request. A late request gets no
-/// error, because a client that is still there would repeat it on the same connection for ever.
+/// The reason for closing the connection if the coordinator's reply has no response for the request. That is the case
+/// for a late request, which a newer connection may have overtaken. A late request gets no error response, because a
+/// client that is still connected would retry it on the same connection forever.
 pub(super) fn close_reason(api: &str, reply: &Reply) -> CloseReason {
     CloseReason::because(match reply {
         Reply::Late(late) => {

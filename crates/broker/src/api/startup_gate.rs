@@ -14,8 +14,8 @@ use crate::steering::rules::{Occasion, Steering};
 /// Rejects a request that arrives before this broker has the cluster's metadata.
 ///
 /// # Errors
-/// The connection is closed, unless the request is a Metadata request for named topics. The response to that
-/// lists no broker, which not every client may see.
+/// The connection is closed, unless the request is a Metadata request for named topics. The response to such a request
+/// lists no brokers, so the connection is also closed for clients that cannot handle that (librdkafka).
 pub(super) fn reject(ctx: &Context, key: ApiKey, call: &mut Call) -> Result<Dispatched, CloseReason> {
     let not_yet = || CloseReason::already_logged("this broker has not joined its cluster yet");
     if key != ApiKey::Metadata || ctx.steer(Occasion::NoBrokers) == Steering::Close {

@@ -122,7 +122,8 @@ pub(super) struct FailureWatch {
 
 impl FailureWatch {
     pub(super) fn on_request(&mut self, kind: ClientKind, key: ApiKey) {
-        // The other clients are never prompted, so their requests need not read the clock.
+        // Only librdkafka is prompted to refresh its metadata, so the requests of other clients need not read the
+        // clock.
         match key {
             _ if kind != ClientKind::Librdkafka => {}
             ApiKey::Metadata => self.usage.refreshed_at = Some(Instant::now()),

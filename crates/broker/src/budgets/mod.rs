@@ -26,7 +26,8 @@ use top_clients::TopClients;
 
 /// How long a budget counts as exceeded after a rejection, and the least time between two log lines about it.
 const RECENT: Duration = Duration::from_secs(60);
-/// About this many of the latest new partitions decide which client is reported for them.
+/// The client that is reported for the partition budget is chosen from about this many of the most recently created
+/// partitions.
 const PARTITION_WINDOW: usize = 20_000;
 
 /// A broker's budgets. They are unlimited until they are configured.
@@ -172,7 +173,8 @@ impl ClientBudgets {
             }
         };
         let names = ("producer_ids", node::PRODUCER_IDS_MAX_BYTES);
-        // The limit includes free memory, because only a `producer.ids.max.bytes` above the total adds any.
+        // The reported limit includes the free memory that producers may borrow, because `producer.ids.max.bytes` adds
+        // capacity only if it is raised above that total.
         let (used, limit) = (self.producers.memory.used(), self.producers.capacity_bytes());
         let producers = status(names, used, limit, &self.producer_activity);
         let mut all = vec![BudgetStatus { is_exceeded: self.producers.may_miss_retries(), ..producers }];

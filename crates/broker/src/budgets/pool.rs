@@ -37,7 +37,8 @@ pub struct StateKind {
 }
 
 impl ClientBudgets {
-    /// The kind of state that leaves a pooled budget so little room, unless the budget itself is the largest.
+    /// Returns the kind of state that uses the most of the pool, which explains why a pooled budget has little memory
+    /// left. Returns `None` if `budget` is not pooled, or is itself the largest user.
     pub(crate) fn filled_by(&self, budget: Budget) -> Option<StateKind> {
         Some(self.largest_kind())
             .filter(|kind| self.coordinators.is_pooled(budget) && kind.name != name_and_setting(budget).0)
@@ -95,8 +96,9 @@ impl ClientBudgets {
         self.producers.set_borrowable(self.borrowable(config, pool));
     }
 
-    /// The part of the pool that producers may use beyond their budget. A budget below the default is
-    /// meant as a cap, while a higher one must never lower their capacity.
+    /// The part of the pool that producers may use beyond their budget. They borrow nothing if their budget is below
+    /// the default, because such a budget is meant as a cap. They still borrow with a budget above the default, because
+    /// raising the budget must never lower their capacity.
     fn borrowable(&self, config: &BrokerConfig, pool: &PoolState) -> usize {
         if config.memory.limit.is_none() || self.producers.memory.limit() < config.memory.client_state() {
             return 0;
@@ -128,7 +130,7 @@ impl ClientBudgets {
         NodeLimits { partition_bytes: Some(pool.reported_partition_budget as u64), ..config.limits }
     }
 
-    /// The present budgets for requests and for responses. One that `server.properties` sets does not shrink.
+    /// The current budgets for requests and for responses. A budget that is set in `server.properties` does not shrink.
     pub fn buffer_limits(&self, config: &BrokerConfig) -> (usize, usize) {
         let coordinators: usize = Budget::ALL.into_iter().map(|budget| self.coordinators.used(budget)).sum();
         let producers = self.producers.memory.used();
@@ -147,7 +149,8 @@ impl ClientBudgets {
     }
 }
 
-/// Each kind of state leaves 1/32 of its available memory to the others. The margin lets it still fill the pool itself.
+/// Returns the pool size plus a margin. Each kind of state leaves 1/32 of its available memory to the other kinds. The
+/// margin compensates for that, so that a single kind can still fill the whole pool.
 fn pool_with_margin(config: &BrokerConfig) -> usize {
     let pool = config.memory.state_pool();
     pool.saturating_add(pool / 31)

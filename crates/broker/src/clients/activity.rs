@@ -13,11 +13,11 @@ use super::{Identity, RETENTION};
 use crate::steering::Software;
 
 const MAX_TOPICS: usize = 32;
-/// The limit of a connection without one of the broker's permits for more.
+/// The maximum number of topics that a connection tracks, unless it holds one of the broker's permits to track more.
 const FEW_TOPICS: usize = 4;
 const MAX_GROUPS: usize = 4;
 const MAX_FAILURES: usize = 4;
-/// Clients choose most names, and a topic's name is not longer.
+/// The maximum length of a recorded name. The limit is needed because clients choose most names. Every topic name fits.
 pub(crate) const MAX_NAME_BYTES: usize = 255;
 const MAX_MESSAGE_BYTES: usize = 400;
 
@@ -37,7 +37,8 @@ pub struct Activity {
     /// The busiest topics.
     pub(crate) topics: Vec<TopicUse>,
     pub(crate) has_untracked_topics: bool,
-    /// `None` in a sum of connections, which needs no permit.
+    /// The broker's permits for tracking more than `FEW_TOPICS` topics. `None` if this activity is the sum of several
+    /// connections, which needs no permit.
     pub(super) permits: Option<Arc<Semaphore>>,
     pub(super) permit: Option<Arc<OwnedSemaphorePermit>>,
     /// The latest group comes last, as does the latest failure.
@@ -120,7 +121,8 @@ impl Failure {
 
 impl Subject {
     pub(crate) fn resource(resource_type: ResourceType, name: &str) -> Subject {
-        // ACLs would not apply to a truncated name as they do to the whole one.
+        // A name that is too long is not truncated, because the truncated name could match other ACLs than the full
+        // name.
         if name.len() > MAX_NAME_BYTES { Subject::Any } else { Subject::Resource(resource_type, name.into()) }
     }
 }
@@ -220,7 +222,8 @@ impl Activity {
             self.topics.push(new);
         } else {
             self.has_untracked_topics = true;
-            // The newcomer replaces the quietest topic however small it is, or many small requests would never count.
+            // The new topic replaces the topic with the least traffic, even if the new topic has fewer bytes. Otherwise
+            // a topic that gets many small requests would never be tracked.
             if let Some(quietest) = self.topics.iter_mut().min_by_key(|it| it.bytes.recent(new.last_used)) {
                 *quietest = new;
             }

@@ -1,5 +1,5 @@
-//! Records who uses this broker, for `raftsman clients`. Each connection counts for itself, and the counts are added up
-//! only when somebody asks. Nothing is written to disk.
+//! Records who uses this broker, for `raftsman clients`. Each connection keeps its own counts, and the counts are added
+//! up only when they are requested. Nothing is written to disk.
 //!
 //! Reading order: `activity` (a connection's counts), this file, `rejection_log`.
 
@@ -35,16 +35,17 @@ const MAX_WIDE_CONNECTIONS: usize = 512;
 /// A connection is idle if it has sent nothing but lookups for this long.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
 
-/// A client. Many clients share their library's default ID, so the host is part of it.
+/// Identifies a client. The identity includes the host, because many clients share their library's default client ID.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Identity {
     pub host: IpAddr,
-    /// `None` until the connection has authenticated. `client_id` is then empty, because anybody could fill the table.
+    /// `None` until the connection has authenticated. Until then `client_id` is empty, because unauthenticated clients
+    /// could otherwise fill the table of clients with arbitrary IDs.
     pub user: Option<Arc<str>>,
     pub client_id: Arc<str>,
 }
 
-/// A connection's activity. Only the connection's thread locks it, except while somebody asks.
+/// A connection's activity. Only the connection's thread locks it, except while the activity is being reported.
 #[derive(Debug, Default)]
 pub struct SharedActivity(pub Mutex<Activity>);
 
@@ -130,7 +131,8 @@ impl Clients {
 }
 
 impl Identity {
-    /// The REST proxy's and the console's requests have their user's address, not `peer`.
+    /// Returns the caller's identity. Requests of the REST proxy and the console get their user's address instead of
+    /// `peer`.
     pub(crate) fn of(caller: &Caller, peer: IpAddr) -> Identity {
         let client_id = without_incarnation(caller.client_id.as_deref().unwrap_or_default());
         let user = match &caller.principal {
@@ -185,7 +187,7 @@ impl ClosedClients {
     }
 }
 
-/// The nodes of a B-tree can be half empty.
+/// Estimates the memory of a closed client's entry. The fixed part is doubled, because B-tree nodes can be half empty.
 fn entry_bytes(identity: &Identity, activity: &Activity) -> usize {
     let names = identity.client_id.len() + identity.user.as_ref().map_or(0, |user| user.len());
     2 * (2 * size_of::<Identity>() + size_of::<Activity>()) + names + activity.heap_bytes()

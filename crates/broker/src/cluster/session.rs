@@ -107,8 +107,8 @@ pub(crate) struct Session {
     pub(crate) session_timeout: Duration,
     /// Becomes true when the broker wants its leaderships moved away before it stops.
     pub(crate) wants_shutdown: watch::Receiver<bool>,
-    /// A pause of this process whose report has had no response. The next stream repeats the report, because the
-    /// controller closes the connection during a long pause.
+    /// The duration of a process pause that was reported in a heartbeat that has had no response. The next heartbeat
+    /// stream reports the pause again, because the controller closes the connection during a long pause.
     pub(crate) unconfirmed_pause: Option<Duration>,
 }
 

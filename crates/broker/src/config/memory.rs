@@ -55,7 +55,8 @@ impl MemoryBudgets {
     /// The sum of the buffers that every broker has.
     pub fn buffers(&self) -> usize {
         let logs = [self.recent_batches, self.pending_appends, self.replication, self.compaction];
-        // Further pinned pages come out of the page cache, which a node of that size has anyway.
+        // Pinned pages are counted only up to 1/32 of the memory limit, or 4 MiB if that is more. Further pinned pages
+        // come out of the page cache, which a node of that size has anyway.
         let pinned_pages = self.pinned_pages.min(self.limit.map_or(usize::MAX, |limit| (limit / 32).max(4 * MIB)));
         let network = [self.requests, self.responses, self.http_responses, self.receive_buffers, pinned_pages];
         network.into_iter().chain(logs).fold(0, usize::saturating_add)

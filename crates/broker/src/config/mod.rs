@@ -45,8 +45,9 @@ pub struct BrokerConfig {
     pub faults: Option<crate::faults::FaultFile>,
     /// The listeners, built from `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
     pub listeners: Vec<ListenerConfig>,
-    /// The listeners whose advertised host depends on the client, because none is configured. The value is this
-    /// node's name for clients in an attached network. Without one, they get the address that they connected to.
+    /// The listeners whose advertised host depends on the client, because no host is configured. The value is the host
+    /// name that is advertised to clients in an attached network. If it is `None`, those clients get the address that
+    /// they connected to.
     pub automatic_hosts: BTreeMap<String, Option<String>>,
     /// `inter.broker.listener.name`: which of the listeners other brokers use.
     pub inter_broker_listener: Arc<str>,

@@ -17,7 +17,8 @@ use tokio::sync::oneshot;
 
 use super::OFFSETS_TOPIC;
 
-/// Exceeds librdkafka's 1 s, in case the client has begun with a lookup that failed.
+/// How long after AddOffsetsToTxn the TxnOffsetCommit is overdue. This exceeds the 1 s that librdkafka waits between
+/// coordinator lookups, in case the client's first lookup has failed.
 const OVERDUE_AFTER: Duration = Duration::from_millis(1300);
 
 /// The producers whose TxnOffsetCommit is expected. Dropping a sender ends the wait.

@@ -1,8 +1,10 @@
-//! Keeps a connection's overlapping offset commits in order, and finds out whether its client is still there.
+//! Keeps a connection's overlapping offset commits in order, and detects whether the client is still connected.
 //!
-//! A commit that seems late normally closes its connection. That is too harsh for some commits from outside a group: several
-//! admin clients do not repeat a reset, and consumers that share an offset would disconnect each other for ever. Such a
-//! commit waits instead. A client that has given it up has closed the connection, and the close follows the request.
+//! A commit seems late if a newer connection may have overtaken it. The broker then normally closes the commit's
+//! connection. That would break some commits from clients that are not group members: several admin clients do not
+//! retry an offset reset, and consumers that share an offset would disconnect each other forever. Such a commit waits
+//! instead. A client that has abandoned the commit has also closed the connection, and the close arrives after the
+//! request.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,14 +18,16 @@ use tokio::sync::{Mutex, MutexGuard};
 
 use super::CLOCK;
 
-/// Allows for several retransmissions of the close, and stays below the request timeouts that the manual suggests.
+/// How long a commit that seems late waits to see whether the client closes the connection. This allows for several TCP
+/// retransmissions of the close, and stays below the request timeouts that the manual suggests.
 const CLOSE_WAIT: Duration = Duration::from_secs(3);
 
 /// The state that a connection's offset commits share.
 #[derive(Default)]
 pub struct CommitOrder(Mutex<ConfirmedAt>);
 
-/// When the connection last outlasted a wait for its close. It counts as if it had been opened then.
+/// When the client was last confirmed to be still connected after a commit that seemed late. The connection is treated
+/// as if it had been opened at that time.
 type ConfirmedAt = Option<MonotonicTime>;
 
 /// The connection of an offset commit.
@@ -38,7 +42,8 @@ pub struct CommitConnection<'a> {
 impl<'a> CommitConnection<'a> {
     /// Waits for the commits that were polled earlier.
     pub(super) async fn take_turn(self) -> MutexGuard<'a, ConfirmedAt> {
-        // A task that has used up its budget would otherwise yield without joining the mutex's queue.
+        // Without `unconstrained`, a task that has used up its tokio scheduling budget would yield without joining the
+        // mutex's queue.
         unconstrained(self.order.0.lock()).await
     }
 

@@ -19,7 +19,7 @@ use crate::api::BrokerState;
 #[derive(Default)]
 pub(super) struct Failures(Mutex<BTreeMap<Partition, (Streak, String)>>);
 
-/// The lasting failure of the first partition, and the number of further ones.
+/// The persistent failure of the first failing partition, and the number of other failing partitions.
 #[derive(Debug, PartialEq)]
 struct Summary {
     partition: Partition,

@@ -16,10 +16,11 @@ pub struct RequestContext {
     pub client_id: Str,
     /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
-    /// When the client's connection was opened. Without that time, the request is never taken for a late one.
+    /// When the client's connection was opened. If this is `None`, the request is never treated as late (overtaken by a
+    /// newer connection).
     pub connected_at: Option<MonotonicTime>,
-    /// Whether the client repeats the request if its connection is closed. If not, a connection is not suspected merely
-    /// because it is older than the shard.
+    /// Whether the client retries the request if its connection is closed. If not, the request is not treated as late
+    /// merely because its connection is older than the shard.
     pub is_retried: bool,
 }
 

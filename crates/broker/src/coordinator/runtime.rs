@@ -24,7 +24,8 @@ use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;
 
-/// Half of the cores, but at least two and at most this many, load coordinator partitions from their logs.
+/// The upper bound on the number of coordinator partitions that are loaded from their logs concurrently. The actual
+/// limit is half the number of cores, but at least two.
 const MAX_CONCURRENT_LOADS: usize = 32;
 /// How long a request waits if the coordinator's internal topic does not exist yet, or its partition has no leader.
 const CREATION_WAIT: Duration = Duration::from_secs(2);
@@ -61,7 +62,7 @@ pub(super) struct Runtime<M: Machine> {
     message_max_bytes: usize,
     limits: RwLock<Limits>,
     incidents: Mutex<IncidentLog>,
-    /// Only the group coordinator has events for it.
+    /// The recent events of each group. Only the group coordinator records any.
     pub histories: Mutex<GroupHistories>,
     broker_id: BrokerId,
     response_timeout: Duration,

@@ -43,7 +43,7 @@ pub(super) struct ShardDriver<M: Machine> {
 
 struct Inner<M: Machine> {
     phase: Phase<M>,
-    /// Whatever another shard has written for this partition, it has done so before this time.
+    /// When this shard began to load. All writes of earlier shards for this partition happened before this time.
     load_started_at: MonotonicTime,
     next_request: u64,
     waiting: HashMap<RequestId, oneshot::Sender<ShardReply<M>>>,
@@ -245,7 +245,8 @@ impl<M: Machine> ShardDriver<M> {
         }
     }
 
-    /// Returns the previous result while the shard is busy, because heartbeats must not wait for a disk.
+    /// Returns the shard's memory usage for each budget. Returns the previous result while the shard is locked, because
+    /// broker heartbeats report this value and must not wait for a disk.
     pub fn stored_bytes(&self) -> ShardBytes {
         if let Some(Inner { phase: Phase::Active(shard), .. }) = self.inner.try_lock().as_deref() {
             *self.last_bytes.lock() = Budget::ALL.map(|budget| shard.bytes(budget) as u64);

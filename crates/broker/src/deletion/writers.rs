@@ -54,10 +54,12 @@ pub(super) struct GuardedBucket {
     outage: raftsman_env::sync::Mutex<Outage>,
 }
 
-/// How the checks fare. Unlike [`Checks`], it can be read while a check hangs.
+/// Whether the checks of object storage are failing or hanging. Unlike [`Checks`], this can be read while a check
+/// hangs.
 #[derive(Default)]
 struct Outage {
-    /// When the oldest check began that is still running, or whose listing has failed without a success since.
+    /// The start time of the oldest check that is still running, or whose listing has failed with no successful listing
+    /// since.
     since: Option<Instant>,
     /// The error of the last listing.
     error: Option<String>,
@@ -138,7 +140,8 @@ impl GuardedBucket {
         loop {
             let is_current = is_in_contact();
             if !is_current {
-                // Metadata lags for as long as the controllers are out of reach, so that time proves nothing.
+                // This broker's metadata lags for as long as the controllers are unreachable. A marker with newer
+                // metadata is no evidence of a second writer during that time, so restart the measurement.
                 self.checks.lock().await.ahead_since.clear();
             }
             let mut check = std::pin::pin!(self.check(is_current));

@@ -35,8 +35,9 @@ impl RequestKind {
         }
     }
 
-    /// Errors that Kafka can return without performing the operation. None of them makes a claim about the log or the
-    /// group's members, as NOT_ENOUGH_REPLICAS_AFTER_APPEND, OFFSET_OUT_OF_RANGE and UNKNOWN_MEMBER_ID do.
+    /// Errors that Kafka can return without performing the operation. The list excludes errors that make a claim about
+    /// the log or the group's members, such as NOT_ENOUGH_REPLICAS_AFTER_APPEND, OFFSET_OUT_OF_RANGE and
+    /// UNKNOWN_MEMBER_ID.
     pub fn errors(self) -> Vec<ErrorCode> {
         use ErrorCode as E;
         let of_partition = [

@@ -27,8 +27,8 @@ use uncommitted::{Activity, GroupWatches, Watch, Watches};
 const BATCH_OFFSETS: usize = 10_000;
 /// No further batch starts after this time. Prometheus waits 10 s by default, and sending the page takes time too.
 const TIME_LIMIT: Duration = Duration::from_secs(2);
-/// Replaces `TIME_LIMIT` for groups without members, once the page has `LARGE_PAGE_OFFSETS`. It must not apply earlier,
-/// because the wait for one silent leader takes as long.
+/// Replaces `TIME_LIMIT` for groups without members, once the metrics page has `LARGE_PAGE_OFFSETS` offsets. This limit
+/// must not apply to smaller pages, because waiting for a single unresponsive leader would use it up.
 const IDLE_TIME_LIMIT: Duration = Duration::from_secs(1);
 const LARGE_PAGE_OFFSETS: usize = 200_000;
 
@@ -78,8 +78,8 @@ struct Positions {
 }
 
 impl Positions {
-    /// The offsets to measure. A partition without a committed offset has the start of its log, and then the offset of
-    /// its watch if that differs.
+    /// The offsets at which to measure the lag. A partition without a committed offset is measured at the start of its
+    /// log, and also at the offset of its `Watch` if that differs.
     fn lookups(&self) -> impl Iterator<Item = (TopicIdPartition, Offset)> {
         let watched = self.uncommitted.iter().flat_map(|(partition, watch)| {
             std::iter::once((*partition, 0)).chain((watch.from > 0).then_some((*partition, watch.from)))
@@ -137,7 +137,8 @@ fn time_limit(has_members: bool, reported_offsets: usize) -> Duration {
 /// A selected topic of a group.
 struct ReadTopic<'a> {
     image: &'a TopicImage,
-    /// Whether partitions without a committed offset count. They do not if the members have unsubscribed.
+    /// Whether the lag includes partitions without a committed offset. False if the members have unsubscribed from the
+    /// topic.
     is_whole: bool,
 }
 

@@ -16,10 +16,11 @@ use super::PartitionLag;
 
 /// Limits the memory for watches. Further partitions start with a new watch in each scrape.
 const MAX_WATCHES: usize = 50_000;
-/// The default `max.poll.interval.ms`. Consumers that keep their assignment for this long are not crashing.
+/// Consumers that keep their assignment for this long are assumed not to be crashing. This is the default
+/// `max.poll.interval.ms`.
 const STABLE_AFTER_MS: i64 = 300_000;
 
-/// When a group's consumers last chose their positions, at the latest.
+/// The latest time at which a group's consumers can have chosen their positions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Activity {
     pub has_members: bool,
@@ -31,13 +32,13 @@ pub(super) struct Activity {
 pub(super) struct Watch {
     /// The group may have skipped the records before this offset.
     pub from: Offset,
-    /// The activity under which all records at and after `from` were found to be unread.
+    /// The group's `Activity` at the time when all records at and after `from` were found to be unread.
     confirmed: Option<Activity>,
 }
 
 impl Watch {
-    /// Takes the lag at the start of the log and at `from`. `activity` is `None` if the group is not expected to commit
-    /// an offset for the partition.
+    /// Updates the watch and returns the partition's lag. `lags` holds the lag measured at the start of the log and the
+    /// lag measured at `from`. `activity` is `None` if the group is not expected to commit an offset for the partition.
     pub fn observe(
         &mut self,
         partition: i32,
@@ -57,7 +58,8 @@ impl Watch {
         PartitionLag { partition, committed: None, unread, uncommitted_records }
     }
 
-    /// Returns whether the records of `lag` are certain to be unread. Skips them if they are too old for that.
+    /// Returns whether the records of `lag` are certain to be unread. If the first of them is older than `activity`,
+    /// the consumers may have skipped them, so `from` is advanced past them.
     fn confirm(&mut self, lag: ConsumerLag, activity: Activity, now_ms: i64) -> bool {
         let Some(records) = lag.records else {
             // The log was truncated.

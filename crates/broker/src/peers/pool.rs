@@ -173,8 +173,9 @@ impl Peers {
         }
     }
 
-    /// Whether a broker has a controller, or may be beyond a network partition. A broker that refuses connections
-    /// is probably stopped. Each of two attempts takes up to `timeout`.
+    /// Whether another broker is in contact with a controller, or does not respond and so may be on the other side of a
+    /// network partition. Returns false if the broker refuses connections, because it is probably stopped. Makes up to
+    /// two attempts, each limited by `timeout`.
     pub(crate) async fn may_have_controller(&self, broker: BrokerId, timeout: Duration) -> bool {
         match raftsman_env::time::timeout(timeout, self.ask_with_retries(broker, &DescribeClusterRequest::default(), 2))
             .await

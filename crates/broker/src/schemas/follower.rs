@@ -93,8 +93,9 @@ pub(super) async fn run(service: SchemaService) {
 }
 
 impl Follower {
-    /// A broker that serves no registry is not affected, because `_schemas` may belong to another registry. Health checks
-    /// report a missing leader and a broker that has not joined anyway.
+    /// Raises a condition for a failure to read `_schemas`. A broker that serves no registry raises none, because
+    /// `_schemas` may belong to an external registry. A missing leader and a broker that has not joined its cluster are
+    /// not reported here, because other health checks report them.
     fn report(&self, failure: &Unavailable) {
         let config = &self.service.0.config;
         if !config.serves_schemas || matches!(failure, Unavailable::NotJoined | Unavailable::NoLeader) {

@@ -27,7 +27,7 @@ const MAX_REPORT_TIME: Duration = Duration::from_secs(1);
 const MAX_SEARCH_TIME: Duration = Duration::from_millis(100);
 const READ_BYTES: usize = 32 * 1024;
 const CENSUS_READ_BYTES: usize = 256 * 1024;
-/// The entries of one census, and of all on a broker. An entry takes 24 bytes.
+/// The maximum number of entries in one `Census`, and in all censuses on a broker. An entry takes 24 bytes.
 const MAX_CENSUS_ENTRIES: usize = 50_000;
 const MAX_CENSUS_ENTRIES_PER_BROKER: usize = 500_000;
 const MAX_DECODED_RECORDS: usize = 20_000;
@@ -156,7 +156,8 @@ impl ShareService {
         let now = shared.replicas.wall_time();
         let [oldest, oldest_due] = self.find_oldest(key, &mut searches, basis, start..end, excluded, deadline).await;
         let is_unattended = oldest_due.flatten().is_some() && !self.0.sessions.has(group);
-        // The second half of a report's time is left to the searches, on which alerts depend.
+        // The census may use only the first half of a report's time. The second half is reserved for the searches for
+        // the oldest due record, because alerts depend on those.
         let deadline = deadline - MAX_REPORT_TIME / 2;
         let is_counted = has_jobs && self.take_census(&mut census, *at, basis, &unfinished, deadline).await == Ok(true);
         let counted = census.count(&unfinished, end, now);
@@ -182,8 +183,9 @@ impl ShareService {
         Ok(Measurement { backlog, taken: Instant::now(), searches, basis, census })
     }
 
-    /// Finds the oldest due record among the `offsets` that are not `excluded`: first with the records that wait for
-    /// a retry, and then without them. The outer `None` means that the result is unknown for now.
+    /// Finds the oldest due record among the `offsets` that are not `excluded`. The first result includes the records
+    /// that wait for a retry, and the second result excludes them. The outer `None` means that the result is unknown
+    /// for now.
     async fn find_oldest(
         &self,
         key: &GroupPartition,
@@ -249,7 +251,7 @@ impl ShareService {
         }
     }
 
-    /// The records of which a loaded share partition already knows that they are not due.
+    /// The offset ranges that the loaded share partition already knows to be delayed, and so not due yet.
     fn known_delays(
         &self,
         (group, at): &GroupPartition,
@@ -302,7 +304,8 @@ impl ShareService {
         Ok(search.end())
     }
 
-    /// Continues `census`. Returns whether it has read all that the group may read.
+    /// Continues reading the log for `census`. Returns whether the census has covered all records that the group may
+    /// read.
     async fn take_census(
         &self,
         census: &mut Census,

@@ -91,7 +91,9 @@ impl ShareService {
         Ok(start..if newer < 0 { end } else { newer })
     }
 
-    /// In a topic that queues share, a dead letter counts as handled once any of them has passed it.
+    /// Returns a condition for each partition whose unhandled dead letters will soon expire. If several queues share a
+    /// dead-letter topic, a dead letter counts as handled once the redrive position of any of these queues has passed
+    /// it.
     pub(crate) fn expiring_dead_letters(&self, now: Instant) -> Vec<Condition> {
         let image = self.0.shared.image();
         let queues = queues_by_topic(&image);

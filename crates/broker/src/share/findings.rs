@@ -1,9 +1,10 @@
 //! The [conditions](raftsman_conditions) of queues.
 //!
 //! After a restart or an election, a partition leader does not know its pending dead letters until it loads the share
-//! partition. The share coordinator therefore reports those that the metadata explains, and those that the current
-//! leader has not loaded. The leader reports all its failures, because the coordinator's settings may differ.
-//! Both use the same words for the same cause, so that `raftsman health` prints it once.
+//! partition. The share coordinator therefore reports pending dead letters in two cases: the metadata shows why they
+//! cannot be written, or the current leader has not loaded them. The leader still reports all its own failures, because
+//! the coordinator's settings may differ from the leader's. Both use the same message for the same cause, so that
+//! `raftsman health` prints it once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! Notices queues whose jobs fail. None of their jobs need be late, so nothing else shows it.
+//! Detects queues whose jobs fail. Such a queue may have no late jobs, so no other check would show the problem.
 //!
-//! A broker calls a queue failing only if it leads all partitions. Otherwise it warns, and `raftsman health` and the
-//! alerts combine what the leaders report.
+//! A broker reports a queue as failing only if it leads all of the queue's partitions. Otherwise it raises a warning,
+//! and `raftsman health` and the alerts combine the reports of all leaders.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
@@ -53,7 +53,7 @@ pub(super) enum Failure {
     Abandoned,
 }
 
-/// Failures that have followed each other before their warning ended.
+/// A series of failures, each of which occurred before the warning about the previous failure had ended.
 #[derive(Clone, Copy)]
 struct Episode {
     began: Instant,
@@ -107,7 +107,8 @@ impl Outcomes {
         self.streak.lock().clone().filter(|streak| !streak.has_ended(self.succeeded.get(), now))
     }
 
-    /// Only a group that `has_jobs` can be failing, because others may reject records in order to skip them.
+    /// Returns the conditions for these outcomes. Only a queue (`has_jobs`) can be reported as failing, because other
+    /// share groups may reject records in order to skip them.
     fn conditions(&self, has_jobs: bool, leaders: &BTreeSet<BrokerId>, node: BrokerId, now: Instant) -> Vec<Condition> {
         let since = |began: Instant| span(now.duration_since(began).as_millis().max(1_000) as i64);
         let mut all = Vec::new();

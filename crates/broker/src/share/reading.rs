@@ -132,8 +132,9 @@ impl Reading {
         !self.found.is_empty() || self.next < self.log_start
     }
 
-    /// A queue's small fetches would often consist of one transaction marker, which librdkafka never acknowledges.
-    /// A group with a dead-letter topic gets markers from redrives.
+    /// Excludes transaction markers from delivery. A queue's small fetches would otherwise often consist of a single
+    /// marker, which librdkafka never acknowledges. This also applies to a group with a dead-letter topic, because
+    /// redrives write markers to its topic.
     fn hide_markers(&mut self) {
         for (found, batch) in self.found.iter_mut().zip(&self.batches) {
             found.is_visible &= !batch.is_control();

@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, TopicId, WallTime, size, span};
 use super::location::located;
 use super::{Backlog, ShareService};
 
-/// How long removed jobs are a finding.
+/// How long a warning is reported after retention has removed unfinished jobs.
 const REMOVED_WARNING_MS: i64 = 7 * 86_400_000;
 
 impl ShareService {

@@ -8,9 +8,11 @@ use raftsman_conditions::table::MIN_FAILING_JOBS;
 use raftsman_env::time::Instant;
 use raftsman_types::Offset;
 
-/// However many brokers share a queue, one of them reports a streak only with this many different jobs.
+/// The minimum number of different jobs that must fail on a broker before that broker reports a streak, regardless of
+/// how many brokers lead the queue's partitions.
 const MIN_JOBS_PER_LEADER: usize = 3;
-/// Attempts must fail in this many rounds, so that a bad batch and a straggler are not enough.
+/// Attempts must fail in this many periods of `ROUND`, so that one bad batch and one late failure do not count as a
+/// streak.
 const MIN_ROUNDS: u32 = 3;
 const ROUND: Duration = Duration::from_secs(10);
 /// A streak ends after this time without a failure. It exceeds the usual job timeouts.
@@ -76,7 +78,8 @@ impl Streak {
         succeeded != self.succeeded || now.duration_since(self.last_failure) >= MAX_PAUSE
     }
 
-    /// The number of different jobs, up to [`MIN_FAILING_JOBS`]. It is 0 until the streak has lasted.
+    /// The number of different jobs that have failed, up to [`MIN_FAILING_JOBS`]. Returns 0 until the streak has lasted
+    /// for `MIN_ROUNDS` rounds.
     pub fn failing_jobs(&self) -> usize {
         if self.rounds >= MIN_ROUNDS { self.jobs.len() } else { 0 }
     }

@@ -22,7 +22,8 @@ impl ClientKind {
         if client_id.starts_with("raftsman") { ClientKind::Raftsman } else { ClientKind::Other }
     }
 
-    /// Raftsman's own clients ask the brokers in turn, and `raftsman health` has to reach this very broker.
+    /// Whether the client may be sent to another broker. Raftsman's own clients are never redirected, because they try
+    /// the brokers in turn anyway, and `raftsman health` has to reach this particular broker.
     pub fn may_be_redirected(self) -> bool {
         self != ClientKind::Raftsman
     }

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 #[derive(Debug, Default)]
 pub struct PeerTable {
     peers: BTreeMap<BrokerId, Peer>,
-    /// When a broker that this broker had seen being fenced was last unfenced.
+    /// The last time that a broker was unfenced, among the brokers whose fencing this broker has observed.
     last_return: Option<Instant>,
     isolation: Option<Isolation>,
 }
@@ -34,7 +34,7 @@ pub(crate) struct Fencing {
     pub is_silent: Option<bool>,
 }
 
-/// This broker has no controller, and another broker may have one.
+/// The state in which this broker has no contact with a controller, while another broker may have contact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Isolation {
     /// The leadership of all this broker's partitions.
@@ -43,13 +43,14 @@ pub(super) struct Isolation {
     pub since: Instant,
 }
 
-/// What a broker without a controller can do for the clients of some partitions. Of several partitions, the highest value
-/// applies.
+/// Whether a broker that has no contact with a controller can still serve the partitions that it leads. For a set of
+/// partitions, the highest of their values applies.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Leadership {
     #[default]
     None,
-    /// No other replica can be elected, so this says nothing about the network.
+    /// No other replica can be elected, so this broker remains the leader. That says nothing about the state of the
+    /// network.
     Sole,
     Lost,
     /// The followers confirm this leader, so the quorum may be down for all brokers.
@@ -98,7 +99,8 @@ impl PeerTable {
         }
     }
 
-    /// Takes the leadership of all this broker's partitions, or `None` if it has a controller or no other broker has one.
+    /// Records whether this broker is isolated. `leadership` is the combined value of all its partitions. It is `None`
+    /// if this broker is in contact with a controller, or if no other broker is.
     pub(crate) fn set_isolation(&mut self, leadership: Option<Leadership>, now: Instant) {
         self.isolation = leadership.map(|leadership| {
             let unchanged = self.isolation.filter(|before| before.leadership.is_serving() == leadership.is_serving());

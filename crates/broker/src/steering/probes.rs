@@ -79,8 +79,9 @@ pub(crate) async fn watch_isolation<F: Future<Output = bool>>(
     }
 }
 
-/// Looks for a broker that could serve this one's clients, starting with the `previous` result. Without one, the clients
-/// stay: a client that finds all brokers down bootstraps again, which librdkafka's transactions may not survive.
+/// Looks for another broker that could serve this broker's clients, starting with the `previous` result. If there is
+/// none, the clients are not disconnected, because a client that finds all brokers down bootstraps again, which
+/// librdkafka's transactions may not survive.
 async fn find_alternative<F: Future<Output = bool>>(
     state: &BrokerState,
     previous: Option<BrokerId>,
@@ -90,7 +91,7 @@ async fn find_alternative<F: Future<Output = bool>>(
     let mut peers = Vec::from_iter(image.brokers.keys().copied());
     peers.retain(|id| *id != own_id && image.is_active(*id) && state.replicas.is_related_to(*id));
     peers.shuffle(&mut raftsman_env::random::rng());
-    // Brokers in the same rack are often cut off together, so the first probe prefers another rack.
+    // A network partition often isolates a whole rack, so the first probe prefers a broker in another rack.
     let rack = |id| image.broker(id).map(|broker| &broker.rack);
     peers.sort_by_key(|id| (Some(*id) != previous, rack(*id) == rack(own_id)));
     if let Some(others) = peers.get_mut(1..) {

@@ -19,7 +19,7 @@ const ELECTION_WAIT: Duration = Duration::from_millis(600);
 pub(crate) const LISTED_AFTER_FENCING: Duration = Duration::from_secs(5);
 /// How much later than this broker the other brokers may learn of a failure.
 const METADATA_LAG: Duration = Duration::from_secs(1);
-/// Every second broker prompts its clients this much later.
+/// Half of the brokers (every other one, in ID order) prompt their clients this much later.
 const STAGGER: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -345,7 +345,8 @@ impl Forwarded for AlterMaintenanceRequest {
         AlterMaintenanceResponse { error_code, error_message, ..Default::default() }
     }
 
-    /// Below this level, the active controller may not know the request, which would close the client's connection.
+    /// Rejects the request below `raftsman.metadata.version=5`. At a lower feature level, the active controller may not
+    /// know this request, and forwarding it would close the client's connection.
     fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         (!features::has_demotion_causes(&ctx.state.metadata().load()))
             .then(|| Outcome::of(ErrorCode::UnsupportedVersion, "Maintenance needs raftsman.metadata.version=5."))

@@ -37,14 +37,15 @@ async fn watch_topic(state: &BrokerState, name: &'static str) {
     }
 }
 
-/// `None` if the topic does not exist. Replicas that are still being added do not count.
+/// Whether every partition of the topic has at least `REPLICAS` replicas, or `None` if the topic does not exist.
+/// Replicas that a reassignment is still adding are not counted.
 fn has_all_replicas(image: &MetadataImage, name: &str) -> Option<bool> {
     let mut partitions = image.topic_by_name(name)?.partitions.values();
     Some(partitions.all(|partition| partition.replicas.len() >= REPLICAS + partition.adding_replicas.len()))
 }
 
 async fn raise_min_isr(state: &BrokerState, name: &'static str) -> Result<(), String> {
-    // Without a value of its own, the topic follows the cluster's setting.
+    // A topic that does not override `min.insync.replicas` uses the cluster's setting, so there is nothing to raise.
     if state.metadata.load().topic_setting(name, MIN_INSYNC_REPLICAS).is_none_or(|stored| stored >= DEFAULT_MIN_ISR) {
         return Ok(());
     }

@@ -25,7 +25,7 @@ use crate::replication_defaults::{DEFAULT_REPLICATION_FACTOR, raise_defaults};
 
 pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Shorter failures are normal while nodes restart.
+/// How long a change may keep failing before the failure is reported. Shorter failures are normal while nodes restart.
 const FAILURE_GRACE: Duration = Duration::from_secs(60);
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
@@ -94,8 +94,9 @@ async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Adds brokers to `replicas`, from the least used racks. Partitions start at different brokers, and get different
-/// preferred leaders, so that one broker does not remain the only coordinator.
+/// Adds brokers to `replicas`, preferring the racks with the fewest of these replicas. The partition index determines
+/// which broker is tried first and which replica is the preferred leader, so that one broker does not remain the
+/// coordinator for all partitions.
 fn extended<R: PartialEq>(
     replicas: &[BrokerId],
     brokers: &[BrokerId],

@@ -29,8 +29,9 @@ pub(super) async fn describe(ctx: &Context<impl Node>, timeout_ms: i32) -> Vec<D
     select(all.iter().map(DescribedCondition::from), config.node_id, |condition| is_visible(ctx, condition))
 }
 
-/// Asks `node` with this broker's permissions, and returns only what is either checked against the caller's, or names
-/// no resource. The node gets two thirds of the time for its own checks.
+/// Sends DescribeIntegrity to `node` with this broker's permissions. The result therefore keeps only the data that is
+/// checked against the caller's permissions or that names no resource. The node gets two thirds of `timeout_ms` for its
+/// own checks.
 pub(super) async fn relay(ctx: &Context, node: BrokerId, timeout_ms: i32) -> DescribeIntegrityResponse {
     let request = DescribeIntegrityRequest { conditions_timeout_ms: (timeout_ms / 3 * 2).max(1), ..Default::default() };
     let failure = match raftsman_env::time::timeout(timeout(timeout_ms), ask(ctx, node, &request)).await {
@@ -72,7 +73,8 @@ async fn ask(
             let member = quorum.members.iter().find(|member| member.node_id == node.0);
             Vec::from_iter(member.and_then(address_of).map(|(host, port)| (host.to_string(), port)))
         }
-        // A controller rejects a connection that expects another node.
+        // The quorum's members are unknown, so try all configured controllers. Only `node` can respond, because a
+        // controller rejects a connection that expects another node.
         _ => state.config.controller_endpoints.clone(),
     };
     if addresses.is_empty() {

@@ -13,7 +13,7 @@ use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context};
 use crate::clients::{ClientSummary, Direction, Failure, Identity, RETENTION, Subject};
 
-/// Those with failures come first, and then the busiest.
+/// The maximum number of clients in a response. Clients with failures are kept first, and then the busiest clients.
 const MAX_CLIENTS: usize = 20_000;
 
 rejectable!(DescribeClientsRequest, Cluster, DescribeClientsResponse {});
@@ -81,7 +81,9 @@ fn describe(
     }
 }
 
-/// Java's default client IDs are `consumer-GROUP-SUFFIX` and `producer-TRANSACTIONAL_ID`, or `producer-NUMBER`.
+/// Masks a client ID that contains a group or transactional ID that the caller may not describe. Returns `None` if
+/// there is nothing to hide. Java's default client IDs are `consumer-GROUP-SUFFIX` and `producer-TRANSACTIONAL_ID`, or
+/// `producer-NUMBER`.
 fn masked(client_id: &str, may_describe: impl Fn(Resource<'_>) -> bool) -> Option<String> {
     if let Some(rest) = client_id.strip_prefix("consumer-") {
         let (_, suffix) = rest.rsplit_once('-')?;

@@ -31,7 +31,8 @@ use crate::api::produce_queue::AppendTurn;
 
 /// The first Produce version that accepts only record format v2.
 const V2_ONLY_FROM: i16 = 3;
-/// The least time that acks=1 waits for a flush. As in Kafka, the request's timeout limits only replication.
+/// The minimum timeout for the flush that an acks=1 write waits for. As in Kafka, the request's timeout limits only
+/// replication.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(30);
 /// From this version on clients know KAFKA_STORAGE_ERROR (KIP-112).
 const STORAGE_ERROR_FROM: i16 = 4;

@@ -19,7 +19,7 @@ pub(super) struct AppendRejection {
     pub message: Option<String>,
     /// The index and error message of each invalid record in the batch.
     pub records: Vec<(i32, String)>,
-    /// Replaces `message` for others than the producer, if that may quote a record.
+    /// The message that is shown to anyone other than the producer. Set if `message` may quote a record.
     pub public_message: Option<String>,
 }
 

@@ -25,7 +25,8 @@ struct KeptFetch {
 }
 
 impl LastFetch {
-    /// Returns the state for a fetch of `topics`. It is that of the last fetch if that had the same partitions.
+    /// Returns the state for a fetch of `topics`. Reuses the state of the connection's last fetch if that fetch had the
+    /// same partitions.
     pub(super) fn resume(ctx: &Context, request: &FetchRequest, topics: Vec<FetchTopic>, version: i16) -> Session {
         let kept = ctx.connection.last_fetch.0.lock().take();
         if let Some(KeptFetch { mut session, .. }) = kept {

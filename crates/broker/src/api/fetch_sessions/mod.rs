@@ -37,7 +37,7 @@ const EVICTION_SIZE_RATIO: usize = 2;
 const MAX_PARTITIONS: usize = 500_000;
 /// The approximate memory for one partition of a session.
 const PARTITION_BYTES: usize = 256;
-/// No topic has a longer name, so a session need not remember one.
+/// The maximum length of a topic name. A fetch that has a longer name gets no session, because no such topic can exist.
 const MAX_NAME_BYTES: usize = 249;
 
 /// The fetch session cache. A client whose session is evicted falls back to a full fetch.
@@ -114,8 +114,9 @@ pub(super) struct Fetch<'a> {
 }
 
 impl FetchSessions {
-    /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`) and about `bytes`.
-    /// The connections without a session may use half as much again.
+    /// Creates a cache for up to `capacity` sessions (`max.incremental.fetch.session.cache.slots`) and about `bytes` of
+    /// memory. The [`LastFetch`] state of connections without a session has its own budget, which is half of the
+    /// cache's.
     pub fn new(capacity: usize, bytes: usize) -> FetchSessions {
         let max_partitions = MAX_PARTITIONS.min(bytes / PARTITION_BYTES);
         let all = Mutex::new(AllSessions { max_partitions, ..AllSessions::default() });

@@ -9,8 +9,8 @@ use raftsman_types::{Principal, UserGroups};
 use super::Session;
 use crate::api::Context;
 
-/// All partitions are read again after this time, which limits the effect of a missing wakeup. In unit tests, it must
-/// not hide one.
+/// All partitions are read again after this time, which limits the effect of a missing wakeup. Unit tests use a long
+/// time, so that the repeated read cannot hide a missing wakeup.
 const MAX_AGE: Duration = if cfg!(test) { Duration::from_hours(1) } else { Duration::from_secs(5) };
 
 /// The conditions under which the last results of unchanged partitions still apply.

@@ -34,7 +34,8 @@ pub(super) fn serves_streams_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_streams_groups && features::serves_streams_groups(&state.metadata.load())
 }
 
-/// Returns the existing topics of a group's last subscription that the client may describe, and whether it has more.
+/// Returns the existing topics of a group's last subscription that the client may describe, and whether the
+/// subscription also has topics that the client may not describe.
 fn last_subscription(ctx: &Context, group_id: &str) -> (Vec<Str>, bool) {
     let subscribed = ctx.state.coordinator.inspect_group(group_id, StoredGroup::subscribed_topics).flatten();
     let image = ctx.state.metadata.load();

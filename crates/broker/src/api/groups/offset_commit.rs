@@ -59,8 +59,9 @@ pub async fn handle(
     Ok(reply)
 }
 
-/// A reset looks like a commit by a consumer that assigns its own partitions, so this relies on the default client IDs of
-/// the console, of Raftsman's commands and of Java's admin client.
+/// Whether the commit is an administrator's offset reset. A reset looks like a commit by a consumer that assigns its
+/// own partitions, so this function relies on the default client IDs of the console, of Raftsman's commands and of
+/// Java's admin client.
 fn is_reset(request: &OffsetCommitRequest, client_id: &str, software: &str) -> bool {
     let is_admin_client = match client_id {
         // Applications use this ID too. Their libraries send a software name, unlike Raftsman's commands.

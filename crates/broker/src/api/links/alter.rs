@@ -86,7 +86,8 @@ fn may_describe(ctx: &Context, topic: &str) -> bool {
     ctx.permits(Operation::Describe, Resource::Topic(topic))
 }
 
-/// Removes the topics that the caller may not describe. One note without names remains if any of them is left out.
+/// Removes the topics that the caller may not describe, and the notes about them. If a removed note says that a topic
+/// is left out, adds a single note that says so without naming a topic.
 fn hide_unauthorized(ctx: &Context, response: &mut AlterLinkResponse) {
     response.topics.retain(|topic| may_describe(ctx, &topic.name));
     let hidden = Vec::from_iter(response.notes.extract_if(.., |note| is_hidden(ctx, &note.kind, &note.subject)));

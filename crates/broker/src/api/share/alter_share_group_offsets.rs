@@ -95,7 +95,8 @@ async fn reset(
     if only_advances {
         let stored = match stored {
             Some(stored) => stored,
-            // A read creates the state, but keeps one that another request has created meanwhile.
+            // `Action::Read` creates the missing state, but does not overwrite a state that another request has created
+            // meanwhile.
             None => send(Action::Read { leader_epoch: 0 }).await?.unwrap_or_default(),
         };
         // Both sets of offsets must refer to the same log before they are merged.

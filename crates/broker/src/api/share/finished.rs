@@ -15,7 +15,8 @@ use super::offsets::ask;
 use super::truncation::{in_current_log, with_batches};
 use crate::api::Context;
 
-/// Completes the partitions that have a start offset. A repeated partition is left as it is, to bound the response.
+/// Adds the finished offset ranges to each partition that has a start offset. Duplicates of a partition are left
+/// unchanged, to bound the response size.
 pub(super) async fn add(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsResponseGroup]) {
     let mut seen = HashSet::new();
     for group in groups {
@@ -40,7 +41,8 @@ pub(super) async fn add(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsRe
     }
 }
 
-/// If the partition leader is unavailable, returns the state as it is stored, with its earlier epoch.
+/// Reads a partition's share state, without the offsets that the log has lost. If the partition leader is unavailable,
+/// returns the state as it is stored, with its earlier leader epoch.
 async fn read(
     ctx: &Context,
     group: &Str,
@@ -52,7 +54,7 @@ async fn read(
         return Ok(Arc::default());
     };
     let stored = with_batches(ctx, group, at, summary).await?;
-    // Without a lag, the leader has just failed to respond.
+    // A negative lag means that the partition leader has just failed to respond, so do not ask it again.
     if described.lag < 0 {
         return Ok(stored);
     }

@@ -1,5 +1,5 @@
-//! Reports a share group's records by state. The leaders measure the backlog again for this, as they regularly do for
-//! the metrics.
+//! Reports a share group's records by state. For this report, the partition leaders repeat the backlog measurement that
+//! they regularly make for the metrics.
 
 use std::collections::HashSet;
 
@@ -15,7 +15,8 @@ use super::offsets::ask;
 use super::waiting::ask_leader;
 use crate::api::Context;
 
-/// Completes the partitions whose leaders have responded. A repeated partition is left as it is, to bound the work.
+/// Adds the record counts to each partition whose leader has responded. Duplicates of a partition are left unchanged,
+/// to bound the work.
 pub(super) async fn add(ctx: &Context, groups: &mut [DescribeShareGroupOffsetsResponseGroup]) {
     let mut seen = HashSet::new();
     for group in groups {
@@ -34,7 +35,7 @@ async fn add_to_topic(
     topic: Uuid,
     partitions: Vec<&mut DescribeShareGroupOffsetsResponsePartition>,
 ) {
-    // With the stored leader epoch, a read changes nothing.
+    // The read passes the stored leader epoch, so that it does not change the share state.
     let reads = Vec::from_iter(
         partitions
             .iter()

@@ -251,7 +251,8 @@ impl Fetch<'_> {
         self.ctx.client_kind() == ClientKind::Librdkafka
     }
 
-    /// At most this many brokers send a topic's jobs to a worker without `record_limit` at the same time.
+    /// The maximum number of brokers that send a topic's jobs at the same time to a worker that does not use
+    /// `share.acquire.mode=record_limit`.
     fn concurrent_leaders(&self, topic: TopicId) -> u32 {
         if self.is_from_librdkafka() {
             return 1;

@@ -24,7 +24,8 @@ pub(super) fn current_epoch(ctx: &Context, at: TopicIdPartition) -> Result<Leade
     image.partition(at).map(|partition| partition.leader_epoch).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// Adds the batches to a summary from another broker, if it has finished records.
+/// A summary from another broker has no state batches. If the summary has finished records, reads and returns the full
+/// state, which includes the batches.
 pub(super) async fn with_batches(
     ctx: &Context,
     group: &Str,
@@ -34,7 +35,7 @@ pub(super) async fn with_batches(
     if summary.finished_count == 0 || !summary.batches.is_empty() {
         return Ok(summary);
     }
-    // With the stored leader epoch, a read changes nothing.
+    // The read passes the stored leader epoch, so that it does not change the share state.
     let read = Action::Read { leader_epoch: summary.leader_epoch };
     Ok(ask(ctx, group, at.topic_id.0, at.partition, read).await?.unwrap_or_default())
 }
@@ -53,7 +54,8 @@ pub(super) async fn in_current_log(
     let stored = with_batches(ctx, group, at, stored).await?;
     Ok(Arc::new(match common_end(ctx, at, epoch, &stored.history).await? {
         Some(end) => Stored { history: EpochHistory::of_epoch(epoch), ..stored.truncated(end) },
-        // A leader has just written the state. This counts its finished records, which a read does not return.
+        // A leader has just written the state, so nothing is removed. `truncated` is called only to count the finished
+        // records, because a read does not return that count.
         None => stored.truncated(Offset::MAX),
     }))
 }

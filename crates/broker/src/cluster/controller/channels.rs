@@ -15,7 +15,8 @@ use super::timers::Timers;
 /// How long a [`Purpose::Forwarding`] connection may be unresponsive before it counts as dead. This equals the default
 /// `request.timeout.ms` of clients.
 const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// How long after its start a failed attempt to connect is still reported. It exceeds the timeouts of connecting.
+/// How long a failed connection attempt stays cached, so that its error is still reported. The time is measured from
+/// the start of the attempt, and exceeds the connect timeouts.
 const ERROR_LIFETIME: Duration = Duration::from_secs(6);
 /// A multiple of the default heartbeat interval, so that pings go out when the thread is awake anyway.
 const PING_INTERVAL: Duration = Duration::from_millis(400);

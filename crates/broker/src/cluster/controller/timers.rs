@@ -14,8 +14,9 @@ const OVERDUE_FAILOVER: Duration = Duration::from_secs(3);
 const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
 const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
 
-/// The least backoff after no controller has been active for `outage`. It grows with the number of brokers, whose retries
-/// can keep the controllers from completing their election. It stays below the default session timeout.
+/// The minimum backoff after no controller has been active for `outage`. The backoff grows with the number of brokers,
+/// because their retries can keep the controllers from completing an election. It stays below the default session
+/// timeout.
 pub(super) fn outage_backoff(outage: Duration, brokers: u32) -> Duration {
     let initial = (BACKOFF_PER_BROKER * brokers).min(MAX_BACKOFF);
     let backoff = if outage < OVERDUE_FAILOVER { initial } else { MAX_BACKOFF.max(2 * initial) };

@@ -15,12 +15,13 @@ pub(super) fn nearest(
 ) -> Option<BrokerId> {
     let config = &ctx.state.config;
     let at = resolved.at;
-    // During a quorum outage, the follower would send the consumer back.
+    // Do not redirect the consumer during a controller quorum outage, because the follower would send it back.
     if rack.is_empty() || !config.reads_from_nearest || !ctx.state.replicas.is_in_contact() {
         return None;
     }
     if config.rack.as_deref() == Some(rack) {
-        // A follower outside the ISR names the leader. After an error, kafka-python would stay with the follower.
+        // A follower outside the ISR returns the leader as the preferred read replica. It does not return an error,
+        // because kafka-python would then keep fetching from the follower.
         return if resolved.is_in_sync { None } else { ctx.state.metadata.load().partition(at)?.leader };
     }
     let image = ctx.state.metadata.load();

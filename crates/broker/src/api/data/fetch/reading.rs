@@ -31,8 +31,9 @@ const YIELD_AFTER_BYTES: usize = 512 << 10;
 /// A fetch that waits for `fetch.min.bytes` holds memory for the records that it has already read. At this interval, it
 /// checks whether the response budget is exhausted or the client has left, and if so responds early to free that memory.
 const MEMORY_CHECK: Duration = Duration::from_millis(500);
-/// For each part that a response has pinned, it leaves this much of the budget for pinned pages to other responses. A
-/// consumer keeps its charge until its next request, so one that pauses must not hold the whole budget.
+/// For each part that a response has already pinned, the response leaves this many bytes of the budget for pinned pages
+/// to other responses. Pinned pages stay charged to a consumer until its next request, so a consumer that pauses must
+/// not hold the whole budget.
 const HEADROOM_PER_PINNED_PART: usize = 1 << 20;
 
 /// The parameters that apply to all partitions of a request.
@@ -157,8 +158,8 @@ pub(super) async fn read(
             return reader.responses;
         }
         if !session.watches {
-            // Watching has a cost, so a single fetch begins with it only if it has to wait. It then reads again, because
-            // records that were committed before the start of the watch cause no wakeup.
+            // Watching partitions has a cost, so a one-off fetch starts watching only if it has to wait. The fetch then
+            // reads again, because records that were committed before the watch started cause no wakeup.
             session.watches = true;
             continue;
         }
@@ -369,8 +370,8 @@ impl Reader<'_> {
         Ok(fetched)
     }
 
-    /// Scarce response memory rules out zero-copy, because disconnecting a client on the same machine would not unpin
-    /// its pages.
+    /// Whether the next read may use zero-copy, which pins pages. Zero-copy is not used while response memory is
+    /// scarce, because disconnecting a client on the same machine would not unpin that client's pages.
     fn may_pin(&self) -> bool {
         let state = &self.ctx.state;
         let headroom = self.pinned_parts * HEADROOM_PER_PINNED_PART;

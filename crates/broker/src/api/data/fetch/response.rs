@@ -46,7 +46,8 @@ pub(super) fn build_response(
     // Most fetches have only one topic, so preallocate the first topic's list for all partitions of the response.
     let mut capacity = numbers.len();
     for number in numbers {
-        // Most partitions of a consumer at the tail have no reply. Their entry is built in place, because it is large.
+        // For a consumer at the log end, most partitions were not read and so are not in `replies`. Their response
+        // entries are built in place, because an entry is large.
         if replies.is_empty() || !replies.contains_key(&number) {
             if let Some(wanted) = partitions.get(number)
                 && let Some(offsets) = wanted.sent_offsets
@@ -113,7 +114,8 @@ fn is_of(response: &FetchableTopicResponse, topic: &TopicKey) -> bool {
     }
 }
 
-/// Returns the list for a topic's next partition. A new list takes `capacity`, and leaves 1 for later ones.
+/// Returns the list to which the topic's next partition is added, and starts a new list if the last one belongs to
+/// another topic. A new list preallocates `capacity` entries and sets `capacity` to 1 for later lists.
 fn entries_of<'a>(
     responses: &'a mut Vec<FetchableTopicResponse>,
     topic: &TopicKey,
