@@ -21,7 +21,7 @@ pub struct Client {
     pub connected_at: Option<MonotonicTime>,
 }
 
-/// Only classic members can give a reason (KIP-800).
+/// An event in a group's history. Only classic members can give a reason for joining or leaving (KIP-800).
 #[derive(Debug, Clone, PartialEq)]
 pub enum GroupEvent {
     Joined {
@@ -73,7 +73,7 @@ pub enum GroupEvent {
     TopicsChanged,
     /// The topics or settings of a streams group have changed, or a warm-up task has caught up.
     TasksChanged,
-    /// All members have their assignments. The end may have been noticed late, by `ago`.
+    /// All members have their assignments. `ago` is the time between the end of the rebalance and its detection.
     Rebalanced {
         took: Duration,
         ago: Duration,

@@ -18,7 +18,8 @@ const MAX_NAME_BYTES: usize = 200;
 const STRING_OVERHEAD: usize = 16;
 const GROUP_OVERHEAD: usize = 320;
 
-/// When the memory is used up, the largest history loses its oldest event, so that one group cannot erase the others.
+/// The event histories of all groups. When the memory limit is reached, the largest history loses its oldest event, so
+/// that one group cannot evict the histories of the other groups.
 #[derive(Debug, Default)]
 pub struct GroupHistories {
     /// By partition of `__consumer_offsets`.
@@ -116,7 +117,7 @@ impl History {
         GROUP_OVERHEAD + name.len() + self.events.capacity() * size_of::<HistoryEvent>() + self.string_bytes
     }
 
-    /// Consecutive equal events become one with a count.
+    /// Appends an event. Consecutive equal events are merged into one entry with a count.
     fn push(&mut self, event: HistoryEvent) {
         if let Some(last) = self.events.back_mut() {
             let repeated = HistoryEvent { first_time_ms: last.first_time_ms, count: last.count, ..event.clone() };
@@ -157,17 +158,17 @@ fn is_timeout(event: &GroupEvent) -> bool {
     }
 }
 
-/// Copies a name that a client has chosen, so that it keeps no request in memory.
+/// Truncates and copies a name that a client has chosen. The copy does not keep the request buffer alive.
 pub(crate) fn shortened(name: &str) -> Str {
     Str::copy_from(&truncated(name, MAX_NAME_BYTES))
 }
 
-/// Kafka's hosts start with a slash.
+/// Removes the slash that Kafka's format puts before a client's host.
 pub(crate) fn without_slash(host: &str) -> Str {
     Str::copy_from(host.trim_start_matches('/'))
 }
 
-/// Returns `None` for an event that ends the history.
+/// Converts an event to a history entry. Returns `None` for the group's deletion, which discards the history.
 fn to_entry(event: &GroupEvent, now: WallTime) -> Option<HistoryEvent> {
     let nobody = &Client::default();
     let ms = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);

@@ -13,7 +13,8 @@ use crate::GroupEvent;
 #[derive(Debug, Clone, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "most incidents are of the largest variant")]
 pub enum Incident {
-    /// Part of a group's history. Only the first change before an assignment starts a rebalance.
+    /// An event in a group's history. Of several changes before an assignment, only the first has `starts_rebalance`
+    /// set.
     Group {
         group: Str,
         event: GroupEvent,
@@ -64,7 +65,8 @@ impl Incident {
         Incident::Group { group: group.clone(), event, starts_rebalance: false }
     }
 
-    /// Whether the application log gets a line. A group's other events are only in its history.
+    /// Whether the incident is written to the application log. Group events that are not logged appear only in the
+    /// group's history.
     pub fn is_logged(&self) -> bool {
         match self {
             Incident::Group { event: GroupEvent::Left { reason: Some(_), .. }, .. } => true,

@@ -1,8 +1,10 @@
-//! Recognizes requests that a client has given up, and that the network delivers after its later ones.
+//! Detects late requests: requests that a client has abandoned, and that the network delivers after the client's later
+//! requests.
 //!
-//! A client abandons the connection together with the request, and carries on over a newer one. An older connection
-//! therefore may not lower an offset that a newer one has written. It may raise the offset, because clients and gateways
-//! can use several connections at once, unless that would undo a rewind.
+//! A client abandons the connection together with the request, and continues on a newer connection. An older connection
+//! therefore may not lower an offset that a newer connection has written. It may raise the offset, because clients and
+//! gateways can use several connections at once. The exception is a commit that would undo a rewind, in which a newer
+//! connection has lowered the offset.
 //!
 //! The maps' keys are hashes, which take far less memory than names. A collision could cost a client a reconnect.
 
@@ -17,9 +19,10 @@ use super::state::footprint::offset_bytes;
 use super::{EventContext, Late, Record, Request, Stored};
 use crate::runtime::{Budget, Connection, Record as _};
 
-/// More closed connections for one offset suggest several live writers.
+/// If more connections than this are closed for late commits of one offset, the offset probably has several live
+/// writers.
 const MAX_CLOSES: u8 = 2;
-/// Closed connections are counted from zero again once an offset's newest connection is this old.
+/// The count of an offset's closed connections restarts from zero once the offset's newest connection is this old.
 const CONTEST_MS: u64 = 600_000;
 /// A client is forgotten after at least this many others have used the shard.
 const MAX_RECENT_CLIENTS: usize = 896;
@@ -34,7 +37,7 @@ struct Writers {
     member: Option<NonZeroU32>,
     /// When the newest connection that has written the offset was opened.
     newest_ms: u64,
-    /// When the newest connection on which that member has lowered the offset was opened.
+    /// The opening time of the newest connection on which `member` has lowered the offset.
     rewound_ms: u64,
     closes: u8,
 }
@@ -55,14 +58,17 @@ impl OffsetWriters {
             let Some((group, topic, partition, value)) = as_offset(record) else { continue };
             let key = self.0.hasher().hash_one((group, topic, partition));
             let known = self.0.get(&key).copied();
-            // A member has lost the partition or left, so the group's generation or epoch rejects its commits.
+            // If the last writer was another member, that member has lost the partition or left. The group's generation
+            // or epoch already rejects its commits.
             let has_new_owner = known.is_some_and(|known| known.member.is_some() && known.member != member);
-            // Without a member id, the commit may be from that member's own producer, so the member's connection still counts.
+            // A commit without a member id may come from the last writer's own producer. In that case, keep the times
+            // of the last writer's connections.
             let before = known.filter(|_| !has_new_owner || member.is_none()).unwrap_or(first);
             let rewound_ms = if before.member == member { before.rewound_ms } else { 0 };
             let current = stored.state().group(group).and_then(|group| group.offsets.get(topic)?.get(&partition));
             let pending = || stored.pending_of_key(&record.key()).filter_map(as_offset).map(|(.., value)| value);
-            // The producers of a pool take turns, so `RecentClients` judges each by its own connections instead.
+            // Do not compare the connections of transactional commits here, because the producers of a pool take turns
+            // committing the same offset. `RecentClients` compares each producer with its own connections instead.
             let is_before = |other_ms| !is_transactional && opened_ms < other_ms;
             let is_older = !has_new_owner && (connection.predates_load || is_before(before.newest_ms));
             if is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later))
@@ -146,7 +152,7 @@ impl RecentClients {
             Request::StreamsGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
             _ => return None,
         };
-        // Epoch 0 joins, and a negative one leaves.
+        // A member joins with epoch 0, and leaves with a negative epoch.
         (epoch <= 0 && !id.is_empty()).then(|| self.hasher.hash_one((request.group_id(), id)))
     }
 }

@@ -91,7 +91,8 @@ fn commit_demand(state: &State, request: &OffsetCommitRequest, is_transactional:
             (if group.is_some() { Priority::Admitted } else { Priority::New }, 0)
         }
     };
-    // Consumers treat a quota error as fatal, but retry while the coordinator loads.
+    // An existing group gets COORDINATOR_LOAD_IN_PROGRESS, because consumers retry that error, whereas they treat a
+    // quota error as fatal.
     let error = if group.is_some() { ErrorCode::CoordinatorLoadInProgress } else { ErrorCode::ThrottlingQuotaExceeded };
     Demand { budget: Budget::Offsets, priority, bytes: growth.max(pending), held, error }
 }
@@ -152,7 +153,8 @@ fn new_member_bytes<M: Message>(origin: &Origin, heartbeat: &M) -> usize {
     3 * MEMBER_BYTES + origin.client_id.len() + encoded
 }
 
-/// Most heartbeats have no subscription, and must not take time in proportion to the stored one.
+/// The memory that a new subscription adds to the stored one. Most heartbeats have no subscription. For those, the
+/// stored names are not measured, which would take time in proportion to their number.
 fn names_growth(asked_bytes: usize, stored: &[Str]) -> usize {
     if asked_bytes == 0 { 0 } else { asked_bytes.saturating_sub(names_bytes(stored)) }
 }

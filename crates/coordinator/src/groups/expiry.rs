@@ -43,7 +43,8 @@ impl Groups {
         stored: &StoredGroup,
         pending: &BTreeSet<(&Str, i32)>,
     ) {
-        // The journal of a killed redrive is needed until the next redrive. Deleting the dead-letter topic empties it.
+        // A redrive records its progress as the offsets of a journal group. These offsets never expire, because the
+        // next redrive needs them if a redrive was killed. Deleting the dead-letter topic removes them.
         if group_id.ends_with(JOURNAL_SUFFIX) {
             return;
         }

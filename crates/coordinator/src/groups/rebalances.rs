@@ -13,7 +13,7 @@ use super::{EventContext, Groups, Subject};
 use crate::history::{shortened, without_slash};
 use crate::{Client, GroupEvent, Incident};
 
-/// The most awaited members that a description names.
+/// The maximum number of awaited members that a DescribeGroupHistory response lists.
 const MAX_AWAITED: usize = 10;
 
 /// The running rebalances, by group.
@@ -27,8 +27,9 @@ pub(super) struct Rebalance {
 }
 
 impl Groups {
-    /// Reports the end of a rebalance. A step does not see the state that its own records produce, so the end is noticed at
-    /// the start of the group's next step, except in a classic group.
+    /// Reports the end of a rebalance. A step does not see the state that its own records produce, so the end is
+    /// detected at the start of the group's next step. In a classic group, whose state is in memory, it is detected in
+    /// the same step.
     pub(super) fn report_rebalance_end(&mut self, ctx: &mut EventContext<'_>, group_id: &Str) {
         if !self.rebalances.contains_key(group_id) {
             return;
@@ -46,7 +47,8 @@ impl Groups {
         }
     }
 
-    /// Notes a step that may have started or advanced a rebalance. `arrived` is an awaited member that has acted or is gone.
+    /// Tracks a step that may have started or advanced a rebalance. `arrived` is a member that the rebalance was
+    /// waiting for, and that has acted or was removed in this step.
     pub(super) fn follow_rebalance(&mut self, ctx: &mut EventContext<'_>, group_id: &Str, arrived: Option<Client>) {
         let now = ctx.now.monotonic;
         let (is_classic, has_begun) = match self.roster(ctx.state, group_id) {

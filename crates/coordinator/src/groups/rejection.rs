@@ -18,7 +18,8 @@ impl Request {
         self.explained_rejection(version, error, &|_| None)
     }
 
-    /// Like [`rejection`](Self::rejection). `filled_by` names the other state that takes the memory of a full budget.
+    /// Like [`rejection`](Self::rejection). If a budget is full because another kind of state uses its memory,
+    /// `filled_by` returns the name of that state for the error message.
     pub fn explained_rejection(
         &self,
         version: i16,
@@ -31,7 +32,8 @@ impl Request {
             (Budget::Groups, GROUPS_MAX_BYTES)
         };
         let error = self.expected_error(error);
-        // A group that has too many members responds by itself, so here the error means that the budget is exhausted.
+        // A group that has reached its maximum size builds its own error response. Here, GROUP_MAX_SIZE_REACHED
+        // therefore means that the memory budget is exhausted.
         let message = (error == ErrorCode::GroupMaxSizeReached).then(|| {
             let cause = filled_by(budget).map(|kind| format!(" Its memory is filled by {kind}.")).unwrap_or_default();
             format!("The coordinator has no room for more groups or members ({setting}).{cause}").into()

@@ -1,4 +1,5 @@
-//! Derives the events of all group types from a request, the group before it, and its outcome.
+//! Derives a group's events from a request, the group's state before the request, and the request's outcome. This
+//! covers all group types.
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::join_group::JoinGroupRequest;
@@ -14,15 +15,15 @@ use super::{Change, EventContext, Groups, Record, Reply, Request, ShareChange, S
 use crate::runtime::Origin;
 use crate::{Client, GroupEvent, Incident};
 
-/// What a request may change.
+/// The parts of a group's state that a request may change, captured before the request is handled.
 #[derive(Debug, Default)]
 pub(super) struct Before {
-    /// Of a classic group. A missing group counts as empty.
+    /// The generation of a classic group. A missing group is treated as an empty group.
     generation: i32,
     is_joining: bool,
     /// The members that the request names. Only LeaveGroup can name several.
     named: Vec<Option<KnownMember>>,
-    /// The member with the `group.instance.id` of a join.
+    /// The member that holds the `group.instance.id` with which the sender joins or leaves.
     holder: Option<KnownMember>,
 }
 

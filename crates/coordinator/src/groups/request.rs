@@ -103,15 +103,16 @@ pub enum Reply {
     DescribeWaits(Box<DescribeGroupHistoryResponse>),
     ListGroups(Result<Vec<ListedGroup>, ErrorCode>),
     DeleteGroup(ErrorCode),
-    /// Instead of any other response. The request has had no effect, and its connection has to be closed.
+    /// Replaces the response to a late request. The request has had no effect, and its connection has to be closed.
     Late(Late),
 }
 
-/// A request that a newer connection may have overtaken.
+/// A request that may be older than a request that the client has sent on a newer connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Late {
     pub group_id: Str,
-    /// Whether commits for the same offset keep seeming late, as they do if several live clients write it.
+    /// Whether commits for the same offset have repeatedly appeared to be late. That happens if several live clients
+    /// commit the offset.
     pub is_contested: bool,
 }
 

@@ -84,7 +84,7 @@ impl<'a> Roster<'a> {
         }
     }
 
-    /// The members of a share group never wait for each other.
+    /// Whether a rebalance is in progress. Always false for a share group, whose members never wait for each other.
     pub fn is_rebalancing(self) -> bool {
         match self {
             Roster::Classic(group) => !matches!(group.state(), GroupState::Empty | GroupState::Stable),

@@ -1,14 +1,15 @@
 //! Limits the memory that clients can make a broker's coordinators use.
 //!
-//! Shards charge an estimate of their state to budgets that they share. Only a request that would add state is checked.
-//! Replay never is, so existing data always loads. A budget either has a fixed size, or shares one pool with the others.
+//! Shards charge an estimate of their state to budgets that they share. Only a request that would add state is checked
+//! against a budget. Replay is never checked, so existing data always loads. A budget either has a fixed size, or
+//! shares one pool with the other budgets.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
 use raftsman_types::{BudgetCharge, ErrorCode, StateBudget};
 
-/// The smallest reserve for existing clients beyond a budget.
+/// The minimum size of the reserve, which is the memory that existing clients may use beyond a budget's limit.
 const MIN_RESERVE: usize = 4 << 20;
 
 /// The kinds of coordinator state that have a budget.
@@ -61,11 +62,12 @@ pub struct Budgets {
 
 #[derive(Debug, Default)]
 struct Account {
-    /// Its limit applies only if the budget is not pooled.
+    /// The budget's usage and limit. The limit applies only if the budget is not pooled.
     memory: Arc<StateBudget>,
     is_pooled: AtomicBool,
-    /// The lowest usage since a shard was loaded or the limit was changed. If that is far above the limit, the reserve
-    /// moves up, so that existing clients keep working after a failover or an upgrade.
+    /// The lowest usage since a shard was loaded or the limit was changed. If that usage is far above the limit, the
+    /// reserve starts at a higher level than the limit, so that existing clients keep working after a failover or an
+    /// upgrade.
     inherited: AtomicUsize,
 }
 
@@ -98,8 +100,9 @@ impl Budgets {
         }
     }
 
-    /// The limit for a kind of state to which the others leave `available` bytes of the pool. The part that stays free
-    /// grows with the usage, so when one kind is full, all smaller kinds still have room.
+    /// Returns the limit for one kind of state, if the other kinds leave `available` bytes of the pool. The limit
+    /// leaves a part of those bytes free, and that part grows with the usage. So when one kind has reached its limit,
+    /// all kinds that use less memory can still grow.
     pub fn share_of(&self, available: usize) -> usize {
         (available - available / 32).max(self.floor())
     }
@@ -125,8 +128,8 @@ impl Budgets {
         }
     }
 
-    /// Sets the pool's `size`, of which other state takes `taken`. The pooled budgets keep what they already use, so
-    /// that the growth of other state does not cost their clients the reserve.
+    /// Sets the pool's `size`. State outside the coordinators uses `taken` bytes of it. The pooled budgets keep what
+    /// they already use, so that the growth of that other state does not take the reserve away from their clients.
     pub fn set_pool(&self, size: usize, taken: usize) {
         self.pool.size.store(size, Relaxed);
         let pooled = self.pooled();
@@ -135,8 +138,9 @@ impl Budgets {
         self.pool.limit.store(size.saturating_sub(taken + fixed).max(kept), Relaxed);
     }
 
-    /// Whether `demand` fits. A client must leave as much free as it already uses, up to a quarter of its part of the
-    /// reserve. So the largest clients are stopped first, and no single client can exhaust the reserve.
+    /// Whether `demand` fits. A client must leave as much memory free as it already uses, but at most a quarter of the
+    /// part of the reserve that its [`Priority`] allows. The largest clients are therefore rejected first, and no
+    /// single client can exhaust the reserve.
     pub fn admits(&self, demand: &Demand) -> bool {
         let Demand { budget, priority, bytes, held, .. } = *demand;
         let (account, size) = (self.account(budget), self.pool.size.load(Relaxed));
@@ -147,10 +151,12 @@ impl Budgets {
         };
         let reserve = reserve.max(MIN_RESERVE);
         let excess = inherited.fetch_min(used, Relaxed).min(used).saturating_sub(limit);
-        // The reserve moves in whole steps. Growth ends within a step, so a restart grants no further growth.
+        // If the inherited usage exceeds the limit, the start of the reserve moves up, in whole steps.
+        // `Priority::Growth` allows at most one step of growth, so a restart does not make more memory available.
         let step = reserve / 2;
         let moved = excess.saturating_sub(1) / step * step;
-        // Members outlive a restart and would move the reserve each time, until the node runs out of memory.
+        // Bound that move, because members survive a restart. They would otherwise move the reserve up with each
+        // restart, until the node runs out of memory.
         let bounded = moved.min(size / 8);
         let (moved, allowance) = match priority {
             Priority::New => return self.used(budget) + bytes <= self.limit(budget),

@@ -89,7 +89,8 @@ impl<'a, M: Machine> EventContext<'a, M> {
         self.outgoing.push((Outgoing::Call(call), self.depends_on));
     }
 
-    /// Queues an incident for the application log or a group's history. The incident is dropped if this step's records cannot be appended.
+    /// Queues an incident for the application log or a group's history. The incident is dropped if this step's records
+    /// cannot be appended.
     pub fn report(&mut self, incident: Incident) {
         self.incidents.push(incident);
     }

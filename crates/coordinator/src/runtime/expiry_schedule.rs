@@ -9,7 +9,8 @@ use super::Deadlines;
 const PAUSE: Duration = Duration::from_millis(50);
 const MIN_DYNAMIC_INTERVAL_MS: i64 = 1_000;
 
-/// When a shard scans for expired state. It has one timer, whose key is the name at which the scan continues.
+/// Schedules a shard's scans for expired state. The schedule has one timer, whose key is the group id or transactional
+/// id at which the scan continues.
 #[derive(Debug, Default)]
 pub(crate) struct ExpirySchedule {
     next: Option<(MonotonicTime, Str)>,
@@ -34,8 +35,9 @@ impl ExpirySchedule {
         }
     }
 
-    /// Continues the scan at `unfinished` after a short pause, or else starts a new one after `interval`. The interval
-    /// cannot be changed dynamically, so a shorter dynamic retention replaces it.
+    /// Continues the scan at `unfinished` after a short pause, or else starts a new scan after `interval`. If the
+    /// dynamic retention is shorter than `interval`, it is used as the interval, because the interval itself cannot be
+    /// changed dynamically.
     pub fn schedule<T: Ord + Clone>(
         &mut self,
         deadlines: &mut Deadlines<T>,

@@ -50,8 +50,8 @@ pub trait Machine: Debug + Sized + Send + 'static {
         None
     }
 
-    /// Estimates the least memory that the client will need soon after this request. It is better to reject a client
-    /// before it has done any work.
+    /// Estimates the minimum memory that the client will need soon after this request. If that memory is not available,
+    /// it is better to reject the client now, before it has done any work.
     fn expected_demand(&self, _state: &Self::State, _request: &Self::Request) -> Option<Demand> {
         None
     }
@@ -197,7 +197,8 @@ pub struct Origin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Connection {
     pub opened_at: MonotonicTime,
-    /// Whether it was opened before the shard began to load. Anything in the log may then be from a newer connection.
+    /// Whether the connection was opened before the shard began to load. If so, any record in the log may have come
+    /// from a newer connection.
     pub predates_load: bool,
 }
 

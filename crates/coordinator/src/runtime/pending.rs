@@ -7,7 +7,7 @@ use super::Record;
 /// A sequence number that orders records as they appear in the log.
 pub(super) type Position = u64;
 
-/// The records are boxed, because a tree node has room for eleven and usually holds one.
+/// The records are boxed, because a B-tree node allocates space for eleven entries, and this map usually has only one.
 type ByProducer<R> = BTreeMap<ProducerId, (Position, Box<R>)>;
 
 /// The records of open transactions. Only a transaction's latest record for each key is kept, so memory use does not

@@ -123,8 +123,9 @@ impl<M: Machine> Shard<M> {
         shard
     }
 
-    /// Returns the memory that a request would add, if any. The driver rejects the request unless [`Budgets::admits`] it.
-    /// If the [expected demand](Machine::expected_demand) does not fit, that is returned instead.
+    /// Returns the memory that a request would add, if any. The driver rejects the request unless [`Budgets::admits`]
+    /// accepts this demand. If the [expected demand](Machine::expected_demand) does not fit, the expected demand is
+    /// returned instead.
     pub fn demand(&self, origin: &Origin, request: &M::Request) -> Option<Demand> {
         let state = self.stored.state();
         let demand = self.machine.demand(state, origin, request).filter(|demand| demand.bytes > 0)?;

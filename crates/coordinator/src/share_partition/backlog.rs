@@ -1,4 +1,5 @@
-//! Measures a share group's backlog from its stored state, so that the group needs no members for that.
+//! Measures a share group's backlog from its stored state, so that the backlog is known even if the group has no
+//! members.
 
 use std::ops::Range;
 

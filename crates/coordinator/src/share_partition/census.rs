@@ -1,4 +1,5 @@
-//! Counts what the offsets of a backlog do not tell: which are scheduled, and which are no jobs at all.
+//! Counts the offsets in a backlog that no member could acquire: records that are not due yet, and offsets without a
+//! deliverable record. The stored offsets do not reveal these, so the log has to be read.
 
 use std::ops::Range;
 
@@ -11,7 +12,7 @@ const MAX_COUNTED: i64 = 1_000_000;
 /// Neighboring records share an entry if they become due within this time.
 const DUE_PRECISION_MS: u64 = 1_000;
 
-/// Reads each unfinished record once, and remembers only those that a worker could not get.
+/// Reads each unfinished record once, and remembers only the offsets that a member could not acquire.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Census {
     next: Offset,
@@ -20,7 +21,7 @@ pub struct Census {
     scheduled: Vec<(Range<Offset>, WallTime)>,
 }
 
-/// Numbers of unfinished offsets.
+/// The numbers of unfinished offsets that have no deliverable record (`empty`), or are not due yet (`scheduled`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Counted {
     pub empty: i64,
@@ -63,7 +64,8 @@ impl Census {
         }
     }
 
-    /// Also forgets the records that are finished or due. The log may have grown beyond `end` while it was read.
+    /// Returns the counts, and forgets the records that are finished or due. Ranges beyond `end` are kept, because the
+    /// log may have grown while it was read.
     pub fn count(&mut self, unfinished: &OffsetRanges, end: Offset, now: WallTime) -> Counted {
         let is_needed = |offsets: &Range<Offset>| offsets.end > end || unfinished.count_within(offsets) > 0;
         self.empty.retain(is_needed);

@@ -16,7 +16,8 @@ pub struct DeadLetters {
     pub is_rejected: bool,
 }
 
-/// Records that were rejected or ran out of attempts, and got no dead letter. They are among `first..=last`.
+/// Records that were rejected or reached the delivery count limit, and were not written to a dead-letter topic. Their
+/// offsets are within `first..=last`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Abandoned {
     pub records: u64,
@@ -45,7 +46,8 @@ impl SharePartition {
         std::mem::take(&mut self.failed_attempts)
     }
 
-    /// Like `transition`, for records whose delivery has failed. Those that it finishes count as abandoned.
+    /// Like `transition`, for records whose delivery has failed. Records that this call finishes are counted as
+    /// abandoned.
     pub(super) fn fail(&mut self, first: Offset, last: Offset, next: &dyn Fn(&Span) -> Option<Status>) {
         let before = self.spans.count(Kind::Finished);
         let acquired = self.acquired_count();
@@ -80,7 +82,7 @@ impl SharePartition {
         self.advance();
     }
 
-    /// Archives the records up to `last` without dead letters.
+    /// Archives the records up to `last` without writing them to the dead-letter topic.
     pub fn abandon(&mut self, letters: &DeadLetters, last: Offset) {
         self.fail(letters.first, last, &archived);
         self.advance();

@@ -48,7 +48,8 @@ impl StoredPosition {
         StoredPosition { start, has_finished_records, has_batches }
     }
 
-    /// Whether only the state's batches can tell if it was reset. A summary from another broker has none.
+    /// Whether the stored state's batches are needed to tell if the state was reset. A summary from another broker does
+    /// not include the batches.
     pub fn needs_batches(self, summary: &Stored) -> bool {
         let summarized = StoredPosition::new(summary.start, summary.finished_count, &summary.batches);
         summarized < self && StoredPosition { has_batches: true, ..summarized } == self
@@ -57,8 +58,8 @@ impl StoredPosition {
 
 impl KeptPartition {
     /// Restores the state that the previous leader persisted, without the offsets that the log has lost since. Also
-    /// returns a [`Change`] if the restored state differs from the stored one, or if that has no history. Persist it
-    /// before members get records, or the next leader would start at a different offset.
+    /// returns a [`Change`] if the restored state differs from the stored state, or if the stored state has no epoch
+    /// history. Persist the change before members get records, or the next leader would start at a different offset.
     ///
     /// # Errors
     /// Returns the errors of [`SharePartition::load`].
@@ -152,8 +153,8 @@ impl KeptPartition {
         self.confirmed
     }
 
-    /// Whether the coordinator's state shows an offset reset. `confirmed` must be from before `stored` was requested.
-    /// Comparing state epochs is not enough, because they restart when a group is deleted.
+    /// Whether the share coordinator's state shows an offset reset. The caller must read `confirmed` before it requests
+    /// `stored`. Comparing state epochs is not enough, because they restart when a group is deleted.
     pub fn was_reset(&self, confirmed: StoredPosition, stored: &Stored) -> bool {
         stored.state_epoch != self.state_epoch
             || stored.start > self.machine.start()

@@ -120,7 +120,7 @@ pub struct SharePartition {
     latest_due: Option<WallTime>,
     /// Whether the clock went back behind the due time of an acquired record.
     holds_early_records: bool,
-    /// How often each record was the first that a member held when it closed its session.
+    /// For each record, how often a member closed its session while this was the first record that the member held.
     returns: BTreeMap<Offset, u8>,
     /// See [`WaitingSummary::removed`].
     removed: u64,

@@ -7,8 +7,9 @@ use raftsman_types::{MonotonicTime, Offset};
 
 use super::{Kind, Limits, SharePartition, Span, Status, released};
 
-/// How often a record may be the first of a closing member without using an attempt. An uncaught exception also closes
-/// a consumer normally, so without a limit, a record that ends every worker would never be given up.
+/// How often a record can be returned without using up a delivery attempt, when it is the first record that a member
+/// holds as the member closes its session. A consumer also closes normally after an uncaught exception. Without this
+/// limit, a record that crashes every consumer would therefore be redelivered forever.
 const MAX_FREE_RETURNS: u8 = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +34,8 @@ impl SharePartition {
         self.advance();
     }
 
-    /// Undoes the delivery of a member's records. The stored state stays valid, because it excludes running deliveries.
+    /// Undoes the delivery of a member's records. The stored state stays valid, because its delivery counts exclude the
+    /// current delivery.
     fn take_back(&mut self, now: MonotonicTime, member: &Str, limits: &Limits) {
         let Some(suspect) = self.held_by(member).iter().map(|(first, _)| *first).min() else { return };
         self.returns.retain(|offset, _| self.spans.at(*offset).is_some_and(|(_, span)| !span.status.is_finished()));

@@ -89,9 +89,9 @@ impl SharePartition {
         self.waiting_count() + (self.spans.count(Kind::Available) - limits.records).max(0)
     }
 
-    /// Whether unloading the share partition could affect when records are delivered. True if any record is waiting.
-    /// Also true if a retry backoff is configured and records are available, because a reload might restart their
-    /// backoff, and if a closing member has returned an unfinished record.
+    /// Whether unloading the share partition could affect when records are delivered. True if any record is waiting. If
+    /// records are available, it is also true in two more cases: a retry backoff is configured, which a reload might
+    /// restart, or a closing member has returned a record that is still unfinished.
     pub fn has_waits(&self, limits: &Limits) -> bool {
         self.waiting_count() > 0
             || (!limits.backoff.is_zero() || self.returns.range(self.start..).next().is_some())
@@ -123,8 +123,8 @@ impl SharePartition {
         })
     }
 
-    /// The records that are being processed, and then those that wait for a retry, each at most `limit` ranges with the
-    /// earliest deadlines.
+    /// Returns the acquired records, followed by the records that wait for a retry. Each of the two lists is limited to
+    /// the `limit` ranges with the earliest deadlines.
     pub fn held(&self, now: MonotonicTime, limit: usize) -> Vec<HeldRecords> {
         let spans = [Kind::Acquired, Kind::Backoff].map(|kind| self.spans.of_kind(kind).take(limit));
         let held = spans.into_iter().flatten().filter_map(|(first_offset, span)| {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use raftsman_types::{LeaderEpoch, Offset};
 
-/// Every write has the history, so it is short. An older epoch matters only if a log has lost all of these epochs.
+/// The maximum number of epochs in a history. The limit is low because every write includes the history. An older epoch
+/// would matter only if a log had lost all of these epochs.
 const MAX_EPOCHS: usize = 4;
 const UNKNOWN_START: Offset = Offset::MAX;
 
@@ -21,8 +22,9 @@ struct EpochStart {
 /// The last leader epochs of the log that a state's offsets refer to, newest first. After a power loss or an unclean
 /// election, new records reuse offsets, and only the leader epochs tell them apart (KIP-101).
 ///
-/// The default is the unknown history of a state that Kafka or a release before 0.6.0 wrote. The `leader_epoch` of such
-/// a state is no substitute, because a read raises it and an offset reset does not.
+/// The default value is an unknown history, as in a state that Kafka or a release before 0.6.0 wrote. The
+/// `leader_epoch` of such a state cannot replace the history, because a read raises that epoch and an offset reset does
+/// not.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EpochHistory(Arc<[EpochStart]>);
 
@@ -43,7 +45,8 @@ impl EpochHistory {
         let mut epochs = Vec::<EpochStart>::new();
         while epochs.len() < MAX_EPOCHS {
             let (previous, start) = end_of(LeaderEpoch(epoch.0 - 1))?.unwrap_or((LeaderEpoch::NONE, 0));
-            // All epochs that precede the log end at its start.
+            // Stop at the log's start. For every epoch that is older than the log, the lookup returns the log start
+            // offset.
             if epochs.last().is_some_and(|later| later.start <= start) {
                 break;
             }
@@ -104,7 +107,8 @@ impl LogComparison<'_> {
     pub fn observe(&mut self, found: EpochEnd) {
         let remaining = std::mem::take(&mut self.remaining);
         let Some(((asked, older), (epoch, mut end))) = remaining.split_first().zip(found) else { return };
-        // The log has no record of the epoch. What it has at these offsets was written by another leader.
+        // The log has no record of the requested epoch. Its records at that epoch's offsets were written by another
+        // leader.
         if epoch != asked.epoch {
             end = end.min(asked.start);
             self.remaining = older;
@@ -112,7 +116,8 @@ impl LogComparison<'_> {
         self.common_end = Some(self.common_end.map_or(end, |known| known.min(end)));
     }
 
-    /// `None` if the history is unknown, or if there was no election.
+    /// The offset up to which both logs have the same records. `None` if the history is unknown, or if there was no
+    /// election.
     pub fn common_end(&self) -> Option<Offset> {
         self.common_end
     }

@@ -69,7 +69,7 @@ pub struct Stored {
     pub finished_count: i32,
     pub created_ms: i64,
     pub written_ms: i64,
-    /// The unfinished offsets that were deleted from the log since the last offset reset.
+    /// The number of unfinished offsets that were deleted from the log since the last offset reset.
     pub removed_count: i64,
     /// When `removed_count` last rose.
     pub removed_ms: i64,
@@ -161,8 +161,9 @@ pub struct Change {
     pub leader_epoch: i32,
     /// Identifies the log that the change refers to.
     pub history: EpochHistory,
-    /// If the stored state is of an earlier leader epoch than `history`, its offsets from here on are dropped before
-    /// the change is merged. A repeated or late request therefore drops nothing.
+    /// The first offset that the log has lost. If the stored state has an earlier leader epoch than `history`, its
+    /// offsets from this one on are dropped before the change is merged. Because of that condition, a repeated or late
+    /// request drops nothing.
     pub lost_from: Option<Offset>,
     /// The new start offset, or -1 if unchanged.
     pub start: Offset,

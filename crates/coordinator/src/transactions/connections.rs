@@ -1,7 +1,9 @@
-//! Recognizes requests that a client has given up, and that the network delivers after its later ones (KAFKA-17754).
+//! Detects late requests: requests that a client has abandoned, and that the network delivers after the client's later
+//! requests (KAFKA-17754).
 //!
 //! Without KIP-890, all transactions of a producer share an epoch, so a late EndTxn looks like the end of the next
-//! transaction. But a client abandons the connection together with the request, and carries on over a newer one.
+//! transaction. The connection tells them apart: a client abandons the connection together with the request, and
+//! continues on a newer connection.
 
 use std::collections::HashMap;
 
@@ -17,17 +19,19 @@ use crate::runtime::Origin;
 pub(super) struct NewestConnections(HashMap<Str, MonotonicTime>);
 
 impl NewestConnections {
-    /// Whether the request may have been overtaken, and would then harm the producer's later work.
+    /// Whether the request may be older than one that the producer has sent on a newer connection, and would then harm
+    /// the producer's later work.
     pub fn is_late(&self, id: &Str, stored: Option<&Transaction>, origin: &Origin, request: &Request) -> bool {
         let (Some(stored), Some(connection)) = (stored, origin.connection) else { return false };
         let is_older = self.0.get(id).map(|newest| connection.opened_at < *newest);
         let is_ongoing = stored.status == Status::Ongoing;
         match request {
-            // It would end the next transaction.
+            // A late EndTxn would end the producer's next transaction.
             Request::EndTransaction(_) if is_ongoing && origin.version < EPOCH_BUMPING_VERSION => {
                 is_older.unwrap_or(connection.predates_load)
             }
-            // It would fence the producer. A request that names its producer is recognized as a retry.
+            // A late InitProducerId would fence the producer. A request with a producer id is harmless, because it is
+            // recognized as a retry.
             Request::InitProducerId(request) if ProducerId(request.producer_id) == ProducerId::NONE => {
                 is_older.unwrap_or(connection.predates_load)
             }
@@ -41,7 +45,8 @@ impl NewestConnections {
     /// Notes the connection of a request that has succeeded. `stored` is the transaction before the request.
     pub fn note(&mut self, id: &Str, stored: Option<&Transaction>, origin: &Origin, request: &Request) {
         let Some(connection) = origin.connection.filter(|_| is_from_producer(request)) else { return };
-        // The previous coordinator may have opened this transaction for any connection that is older than the load.
+        // If the transaction was open before the load, any connection that predates the load may have opened it. This
+        // connection is then not known to be the newest.
         let is_inherited = connection.predates_load && stored.is_some_and(|stored| stored.status == Status::Ongoing);
         match self.0.get_mut(id) {
             Some(newest) => *newest = connection.opened_at.max(*newest),
@@ -59,7 +64,8 @@ impl NewestConnections {
     }
 }
 
-/// Partition leaders and group coordinators also send AddPartitionsToTxn, over connections that they keep.
+/// Whether the request comes from the producer itself. Partition leaders and group coordinators also send
+/// AddPartitionsToTxn, but they do so over long-lived connections of their own.
 pub(super) fn is_from_producer(request: &Request) -> bool {
     !matches!(request, Request::AddPartitions(added) if added.verify_only || added.bumps_epoch)
 }

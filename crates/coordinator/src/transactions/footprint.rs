@@ -9,7 +9,8 @@ use crate::runtime::{Budget, Demand, Priority};
 const ID_BYTES: usize = 400;
 /// The sets and timers of an open transaction.
 const OPEN_BYTES: usize = 1_400;
-/// Includes the producer's state in the partition, which cannot be evicted while the transaction is open.
+/// The memory for each partition of a transaction. It includes the producer's state in that partition, which cannot be
+/// evicted while the transaction is open.
 const PARTITION_BYTES: usize = 256;
 
 pub(super) fn transaction_bytes(id: &Str, transaction: &Transaction) -> usize {
@@ -36,7 +37,8 @@ pub(super) fn demand(state: &State, request: &Request) -> Option<Demand> {
             let is_first = stored.status == Status::Empty && stored.producer.epoch.0 == 0;
             let priority = if is_first { Priority::Growth } else { Priority::Transaction };
             let held = stored.partitions.len() * PARTITION_BYTES;
-            // All clients and partition leaders retry this error. There is room again when other transactions end.
+            // All clients and partition leaders retry this error. Memory becomes available again when other
+            // transactions end.
             Some(Demand { budget, priority, bytes, held, error: ErrorCode::CoordinatorLoadInProgress })
         }
         _ => None,

@@ -9,7 +9,8 @@ use super::State;
 use crate::history::{shortened, without_slash};
 use crate::runtime::Origin;
 
-/// No budget counts the clients of ids without an open transaction, so a shard keeps only about this many.
+/// The approximate number of transactional ids without an open transaction for which a shard remembers the client. The
+/// limit is needed because no budget covers this memory.
 const MAX_IDLE_IDS: usize = 500;
 
 /// The client ID and the host of each transactional id. A new coordinator learns them from the producer's next request.
@@ -34,7 +35,7 @@ impl ProducerClients {
         TransactionState { client_id, client_host, ..described }
     }
 
-    /// Takes amortized constant time.
+    /// Forgets the clients of ids without an open transaction if there are too many. Takes amortized constant time.
     pub fn prune(&mut self, state: &State) {
         if self.by_id.len() > MAX_IDLE_IDS + 2 * self.open_at_last_pruning {
             self.by_id.retain(|id, _| state.get(id).is_some_and(|transaction| transaction.status.is_open()));

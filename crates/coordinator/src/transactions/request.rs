@@ -91,7 +91,8 @@ pub enum Reply {
     EndTransaction(EndTxnResponse),
     Describe(Box<DescribedTransaction>),
     List(Result<Vec<ListedTransaction>, ErrorCode>),
-    /// A newer connection may have overtaken the request for this transactional id. Its connection must be closed.
+    /// The request may be older than one that was sent for this transactional id on a newer connection. The request's
+    /// connection must be closed.
     Late(Str),
 }
 

@@ -1,4 +1,5 @@
-//! Estimates the memory of a classic group that is not stored. Assignments count as part of the group's record.
+//! Estimates the memory of a classic group's in-memory state. Assignments are counted with the group's stored record
+//! instead.
 
 use bytes::Bytes;
 use raftsman_protocol::Str;
@@ -8,7 +9,7 @@ use super::{Group, Member};
 use crate::groups::state::footprint::{GROUP_BYTES, ITEM_BYTES, MEMBER_BYTES};
 use crate::runtime::{Budget, Budgets};
 
-/// The first nodes of the maps of a group that has members.
+/// The memory that a group's maps allocate as soon as the group has members.
 const MAPS_BYTES: usize = 4_000;
 
 impl Group {
@@ -21,7 +22,8 @@ impl Group {
 
     pub(crate) fn update_charge(&mut self, budgets: &Budgets) {
         if self.is_vacant() {
-            // Empty maps keep their allocations, and an empty group stays until its offsets expire.
+            // Free the maps, because empty maps keep their allocations, and an empty group stays until its offsets
+            // expire.
             (self.members, self.pending, self.static_members, self.supporters) = Default::default();
         }
         let bytes = self.bytes();

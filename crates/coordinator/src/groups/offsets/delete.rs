@@ -26,7 +26,8 @@ pub(crate) fn decide_delete_offsets(
     for topic in &request.topics {
         let error = if is_subscribed(&topic.name) { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
         let offsets = stored.state().group(group).and_then(|stored| stored.offsets.get(&topic.name));
-        // Only a tombstone removes a topic from the last subscription.
+        // Only a tombstone removes a topic from the group's last subscription. A topic in that subscription therefore
+        // gets tombstones even if it has no offsets.
         let was_subscribed = stored.state().group(group).is_some_and(|it| it.last_subscription.contains(&topic.name));
         let exists = |partition: i32| {
             let key = RecordKey::Offset(group.clone(), topic.name.clone(), partition);

@@ -1,5 +1,5 @@
-//! Starts a queue in partitions that are added to its topics, even if no member sends a heartbeat. Without a start
-//! offset, the jobs in such a partition would be missing from the queue's backlog.
+//! Stores a queue's start offsets for partitions that are added to its topics, even if no member sends a heartbeat.
+//! Without a start offset, the records in such a partition would be missing from the queue's backlog.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -15,7 +15,7 @@ use super::topics::INITIALIZE_TIMEOUT;
 use crate::groups::state::share::ShareGroup;
 use crate::groups::{EventContext, Groups, Subject, Timer};
 
-/// The share groups that a metadata change has to look at.
+/// The share groups that are checked for added partitions after each metadata change.
 #[derive(Debug, Default)]
 pub(in crate::groups) struct WatchedGroups {
     all: HashSet<Str>,
@@ -32,7 +32,8 @@ impl WatchedGroups {
         self.all.remove(group_id);
     }
 
-    /// Sets a timer for each queue with added partitions. Each group then has its own write, which may fail alone.
+    /// Sets a timer for each queue with added partitions. Each group then has its own write, so that a rejected write
+    /// affects only that group.
     pub fn schedule(&mut self, ctx: &mut EventContext<'_>, image: &MetadataImage) {
         for id in &self.all {
             let has_added = share_group(ctx.state, id).is_some_and(|group| !grown_topics(id, group, image).is_empty());
@@ -43,7 +44,8 @@ impl WatchedGroups {
     }
 }
 
-/// The queue's topics that have partitions without a start offset. A cluster link sets the offsets in mirror topics.
+/// The queue's topics that have partitions without a start offset. Mirror topics are skipped, because the cluster link
+/// sets their offsets.
 fn grown_topics<'a>(group_id: &str, group: &ShareGroup, image: &'a MetadataImage) -> Vec<&'a TopicImage> {
     let grown = group.stored_topics().filter_map(|(id, _, known)| {
         let topic = &**image.topic(TopicId(id))?;
@@ -54,7 +56,8 @@ fn grown_topics<'a>(group_id: &str, group: &ShareGroup, image: &'a MetadataImage
 }
 
 impl Groups {
-    /// Has the start offsets of a queue's added partitions stored, and repeats that until it has succeeded.
+    /// Asks the share coordinator to store the start offsets of a queue's added partitions, and retries until that has
+    /// succeeded.
     pub(in crate::groups) fn start_added_partitions(&mut self, ctx: &mut EventContext<'_>, group_id: &Str) {
         self.share_groups.scheduled.remove(group_id);
         ctx.depend_on([Subject::Members(group_id.clone())]);

@@ -54,7 +54,8 @@ pub(super) fn membership_bytes(record: &Record) -> usize {
         Record::Streams { change: streams::Change::Member(_, Some(member)), .. } => {
             MEMBER_BYTES + member.client_tags.len() * ITEM_BYTES
         }
-        // Assignments and topologies consist of numbers and short names, which take far more space in trees.
+        // Assignments and topologies consist of numbers and short names. These take far more space in the in-memory
+        // trees than in the encoded record.
         Record::Streams { .. } => 24 * value.len(),
         _ => 6 * value.len(),
     };

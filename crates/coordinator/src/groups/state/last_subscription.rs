@@ -1,4 +1,5 @@
-//! Remembers what an empty group reads, so that its lag includes the topics in which it has never committed.
+//! Remembers an empty group's last subscription, so that its consumer lag includes the topics for which it has never
+//! committed an offset.
 
 use raftsman_protocol::Str;
 
@@ -14,11 +15,13 @@ const MAX_TOPICS: usize = 1_000;
 pub struct LastSubscription {
     /// Sorted.
     topics: Vec<Str>,
-    /// Does not shrink when a topic is removed, because an offset's record must not change the budget for members.
+    /// The estimated memory of `topics`. It does not shrink when an offset tombstone removes a topic, because offset
+    /// records must not change the usage of the groups' budget.
     bytes: usize,
 }
 
-/// States are equal if they have the same latest records, which do not determine the last subscription.
+/// All values compare equal. Two states are equal if they have the same latest records, and those records do not
+/// determine the last subscription.
 impl PartialEq for LastSubscription {
     fn eq(&self, _: &LastSubscription) -> bool {
         true

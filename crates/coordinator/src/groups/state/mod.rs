@@ -207,15 +207,17 @@ impl StoredGroup {
         self.metadata.is_some() || self.consumer.is_some() || self.share.is_some() || self.streams.is_some()
     }
 
-    /// Whether the group has members that commit offsets. A classic group's count from the end of their rebalance.
+    /// Whether the group has members that commit offsets. The members of a classic group are included only once their
+    /// rebalance has ended.
     pub fn has_members(&self) -> bool {
         self.metadata.as_ref().is_some_and(|group| !group.members.is_empty())
             || self.consumer.as_ref().is_some_and(|group| !group.is_empty())
             || self.streams.as_ref().is_some_and(|group| !group.is_empty())
     }
 
-    /// The topics that the members subscribe to, or last did, or that the topology reads. `None` if the group is not
-    /// one of subscribing consumers, for example because its consumers assign their own partitions.
+    /// The topics that the members subscribe to, or that the last members of an empty group subscribed to. For a
+    /// streams group, the topics that the topology reads. `None` if the group does not consist of subscribing
+    /// consumers, for example because its consumers assign their own partitions.
     pub fn subscribed_topics(&self) -> Option<BTreeSet<Str>> {
         if let Some(group) = &self.streams {
             return Some(group.input_topics());
