@@ -26,7 +26,7 @@ pub struct Issued {
     pub key_pem: String,
 }
 
-/// A period that began an hour ago, for the sake of clocks that are behind.
+/// Returns a validity period that ends in `days` days. The period starts an hour ago, to allow for clock skew.
 pub fn days_from_now(days: u32) -> Range<SystemTime> {
     let (now, hour) = (SystemTime::now(), Duration::from_secs(3600));
     now - hour..now + hour * 24 * days

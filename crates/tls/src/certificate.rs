@@ -52,7 +52,7 @@ impl<'a> Certificate<'a> {
         self.subject().as_raw() == self.issuer().as_raw()
     }
 
-    /// Whether it limits the names that it may vouch for.
+    /// Whether the certificate has name constraints, which limit the names that it may issue certificates for.
     pub fn constrains_names(&self) -> bool {
         !matches!(self.name_constraints(), Ok(None))
     }
@@ -79,7 +79,7 @@ impl<'a> Certificate<'a> {
             .is_ok_and(|found| found.is_some_and(|it| it.critical && it.value.require_explicit_policy.is_some()))
     }
 
-    /// The type of its key, if signatures of that key cannot be verified.
+    /// Returns the type of the certificate's key if signatures made with that key cannot be verified.
     pub fn unsupported_key(&self) -> Option<String> {
         let key = self.public_key();
         let curve = key.algorithm.parameters.as_ref().and_then(|it| it.as_oid().ok()).map(|oid| oid.to_id_string());
@@ -94,7 +94,7 @@ impl<'a> Certificate<'a> {
         }
     }
 
-    /// Whether its key usages include this one, or are not limited.
+    /// Whether the certificate allows this key usage. A certificate without the key usage extension allows every usage.
     pub fn may(&self, usage: fn(&KeyUsage) -> bool) -> bool {
         self.key_usage().is_ok_and(|usages| usages.is_none_or(|usages| usage(usages.value)))
     }
@@ -143,7 +143,8 @@ impl<'a> Certificate<'a> {
         self.dns_names().into_iter().chain(self.addresses().map(|address| address.to_string())).collect()
     }
 
-    /// The last CN, which names the host if no alternative name does.
+    /// Returns the subject's last CN, which serves as the host name if the subject alternative names include no DNS
+    /// name.
     fn host_in_subject(&self) -> Option<String> {
         let counts = self.subject_alternative_name().is_ok() && self.dns_names().is_empty();
         self.common_name().filter(|_| counts)
@@ -164,7 +165,8 @@ impl<'a> Certificate<'a> {
         }
     }
 
-    /// As in Java, an address counts only as an alternative name.
+    /// Whether the certificate is valid for `host`. As in Java, an IP address matches only a subject alternative name,
+    /// never the CN.
     pub fn has_host(&self, host: &str) -> bool {
         let is_name = without_brackets(host).parse::<IpAddr>().is_err();
         self.has_alternative_host(host)
@@ -221,7 +223,7 @@ pub(crate) fn without_brackets(host: &str) -> &str {
     host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host)
 }
 
-/// A `*` stands for a part of the first label, or all of it.
+/// Matches a host name against a pattern from a certificate. A `*` matches the whole first label, or a part of it.
 fn matches_host(pattern: &str, host: &str) -> bool {
     let [pattern, host] = [pattern, host].map(|name| name.trim_end_matches('.').to_ascii_lowercase());
     if let (Some((first, domain)), Some((label, host_domain))) = (pattern.split_once('.'), host.split_once('.'))
@@ -244,7 +246,7 @@ pub(crate) fn asn1_time(time: UnixTime) -> Option<ASN1Time> {
     ASN1Time::from_timestamp(i64::try_from(time.as_secs()).ok()?).ok()
 }
 
-/// `2031-05-17 09:30 UTC`.
+/// Formats a time like `2031-05-17 09:30 UTC`.
 pub(crate) fn print_time(time: UnixTime) -> String {
     match asn1_time(time).map(|time| time.to_datetime()) {
         Some(time) => format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute()),

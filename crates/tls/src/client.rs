@@ -12,12 +12,12 @@ use crate::settings::TlsSettings;
 use crate::trust::ServerVerifier;
 use crate::validity::Validity;
 
-/// The dialling side of TLS, for a node or a tool.
+/// The client side of TLS, for a node or a tool.
 #[derive(Debug)]
 pub struct ClientTls(Reloadable<ClientConfig>);
 
 impl ClientTls {
-    /// Reads the stores, and so blocks. `label` begins its lines in the log.
+    /// Reads the keystore and the truststore, which blocks. `label` is the prefix of this client's log messages.
     pub fn new(label: &str, settings: TlsSettings) -> Result<ClientTls, TlsError> {
         if let Some(store) = settings.missing_jvm_truststore() {
             tracing::warn!("{label}: {store} does not exist, so the system's CAs are trusted, as in Java");
@@ -25,7 +25,8 @@ impl ClientTls {
         Reloadable::new(label, without_missing_jvm_truststore(settings), build).map(ClientTls)
     }
 
-    /// A truststore that disappears after it was read is not replaced by the system's CAs.
+    /// Returns the settings to use for a reload. If a truststore was read and its file has disappeared since, the
+    /// client must not fall back to the system's CAs.
     fn for_reload(&self, settings: &TlsSettings) -> TlsSettings {
         match self.0.current().inputs.settings.truststore {
             Some(_) => settings.clone(),
@@ -40,7 +41,7 @@ impl ClientTls {
 
     /// The name that the server's certificate must have, for a host name or an address.
     pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, TlsError> {
-        // No certificate names the zone of an IPv6 address.
+        // Strip the zone of an IPv6 address, because certificates never include a zone.
         let name = without_brackets(host).split('%').next().unwrap_or_default();
         ServerName::try_from(name.to_owned())
             .map_err(|_| TlsError::new(format!("{host} is neither a host name nor an address, which TLS needs")))

@@ -20,8 +20,9 @@ use crate::trust::{ServerVerifier, Trust, is_authority, is_constrained};
 const LABEL: &str = "dry run";
 
 impl TlsSettings {
-    /// Performs a handshake with a listener that has these settings. For a listener between nodes, the
-    /// client has the same settings. `maps_principal` says whether certificates name the user.
+    /// Performs a handshake with a listener that has these settings. If nodes connect to each other through the
+    /// listener, the client uses the same settings. `maps_principal` says whether the principal is derived from the
+    /// client certificate.
     ///
     /// # Errors
     /// The handshake fails.
@@ -34,7 +35,7 @@ impl TlsSettings {
             let accepted = handshake(&server, client.config(), client.server_name(host)?).map_err(failed)?;
             return server.peer_principal(accepted.peer_certificates().filter(|_| maps_principal)).map(drop);
         }
-        // The node's own certificate need not be valid for a client, so this client has none.
+        // The node's own certificate need not be valid as a client certificate, so this client presents no certificate.
         match handshake(&server, self.trusting_client(Identities::default())?, Ipv4Addr::LOCALHOST.into()) {
             Ok(_) | Err((Side::Server, Error::NoCertificatesPresented)) => Ok(()),
             Err(error) => Err(failed(error)),
@@ -61,7 +62,8 @@ impl TlsSettings {
         client_config(self, verifier, Arc::new(identities)).map(Arc::new)
     }
 
-    /// Why a node with the `other` settings cannot join nodes that accept each other with these settings.
+    /// Returns the reason why a node with the `other` settings cannot join nodes that use these settings. Returns
+    /// `None` if the node can join, or if nodes with these settings do not accept each other either.
     pub fn locks_out(&self, other: &TlsSettings) -> Option<TlsError> {
         let connect = |from: &TlsSettings, to: &TlsSettings| {
             let mut from = from.clone();
@@ -76,7 +78,8 @@ impl TlsSettings {
         connect(other, self).and_then(|()| connect(self, other)).err()
     }
 
-    /// Signs in a listener's stores that clients have certificates which only Java accepts.
+    /// Looks in a listener's keystore and truststore for indications that clients have certificates that only Java
+    /// accepts.
     ///
     /// # Errors
     /// A store cannot be read.
@@ -110,7 +113,7 @@ impl TlsSettings {
         Ok(found)
     }
 
-    /// What makes this side accept other peers than Java does, each with its remedy.
+    /// Lists the reasons why this side of a connection would not accept the same peers as Java, each with its remedy.
     ///
     /// # Errors
     /// A store cannot be read.
@@ -136,7 +139,7 @@ impl TlsSettings {
         let (inputs, now) = (Inputs::read(self.clone())?, SystemTime::now());
         let trust = inputs.trust()?;
         found.extend(trust.certificates().filter_map(|trusted| unusable(&trusted, now)));
-        // Peers usually get their certificates in the same way as the node.
+        // Check the node's own chains as a sample, because peers usually get their certificates in the same way.
         for (der, issuers) in inputs.identities()?.chains() {
             let own = Certificate::parse(der)?;
             if trust.verify_client(der, issuers, unix_time(now)).is_err()

@@ -5,11 +5,11 @@ pub struct TlsError(String);
 
 impl TlsError {
     pub(crate) fn new(text: impl AsRef<str>) -> TlsError {
-        // Names in a peer's certificate end up in the log.
+        // Replace control characters, because the text may include names from a peer's certificate, and is logged.
         TlsError(text.as_ref().replace(char::is_control, "?"))
     }
 
-    /// Puts the setting or file that the error is about in front.
+    /// Prefixes the message with the setting or file that the error is about.
     pub(crate) fn about(self, what: impl std::fmt::Display) -> TlsError {
         TlsError::new(format!("{what}: {self}"))
     }

@@ -24,8 +24,8 @@ pub fn explain_io(error: &io::Error, side: Side) -> Option<String> {
     Some(explain(error.get_ref()?.downcast_ref()?, side))
 }
 
-/// Whether a handshake has failed because one side rejected the other's certificate. A missing certificate does not
-/// count, because probes have none.
+/// Whether a handshake has failed because one side rejected the other's certificate. Returns false if the peer sent no
+/// certificate, because probes never send one.
 pub fn is_certificate_error(error: &io::Error) -> bool {
     matches!(
         error.get_ref().and_then(|error| error.downcast_ref()),
@@ -43,7 +43,7 @@ pub fn is_certificate_error(error: &io::Error) -> bool {
     )
 }
 
-/// A sentence in lower case and without a full stop.
+/// Describes a handshake error in one sentence, which starts in lower case and has no full stop.
 pub fn explain(error: &Error, side: Side) -> String {
     let text = match error {
         Error::InvalidMessage(InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion) => {

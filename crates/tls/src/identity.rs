@@ -23,7 +23,7 @@ use crate::validity::{Validity, ValidityState};
 pub(crate) struct Identities(Vec<Arc<CertifiedKey>>);
 
 impl Identities {
-    /// A key that cannot be used is left out if there is another.
+    /// Skips the keys that cannot be used. Fails if no usable key remains.
     pub fn new(entries: &[KeyEntry], now: SystemTime) -> Result<Identities, TlsError> {
         let results: Vec<_> = entries.iter().map(assemble).collect();
         let mut keys: Vec<_> = results.iter().flatten().cloned().collect();
@@ -47,7 +47,7 @@ impl Identities {
         self.0.iter().filter_map(|key| key.cert.split_first())
     }
 
-    /// The chain that peers get unless they ask for another.
+    /// The default certificate chain, which is presented unless the peer's handshake selects another key.
     pub fn first_chain(&self) -> impl Iterator<Item = Certificate<'_>> {
         self.0.iter().take(1).flat_map(|key| chain(key))
     }
@@ -74,7 +74,8 @@ impl Identities {
         warnings
     }
 
-    /// The first key that the peer can check and that `is_wanted`, else the first that it can check.
+    /// Chooses among the keys that support one of the peer's signature `schemes`: the first for which `is_wanted`
+    /// returns true, or else the first of them. If no key supports the schemes, returns the first key.
     fn choose(
         &self,
         schemes: &[SignatureScheme],
@@ -114,7 +115,7 @@ pub(crate) fn date_warning(certificate: &Certificate<'_>, now: SystemTime) -> Op
     Some(format!("{validity} {}; {remedy}", validity.problem(now)?))
 }
 
-/// All of these were parsed when the key was assembled.
+/// Returns the key's certificate chain. Parsing cannot fail here, because `assemble` has parsed every certificate.
 fn chain(key: &CertifiedKey) -> impl Iterator<Item = Certificate<'_>> {
     key.cert.iter().filter_map(|der| Certificate::parse(der).ok())
 }
@@ -141,15 +142,15 @@ pub(crate) fn signing_key(key: &PrivateKeyDer<'_>, certificate: &Certificate<'_>
     (key.public_key()?.as_ref() == certificate.public_key().raw).then_some(key)
 }
 
-/// Java stores an EC key without its public point, which ring needs. The certificate has it, and
-/// ring checks that the two belong together.
+/// Adds the public point to an EC key. Java stores EC keys without that point, but ring needs it. The point is taken
+/// from the certificate, and ring checks that it belongs to the private key.
 fn with_public_point(key: &PrivateKeyDer<'_>, certificate: &Certificate<'_>) -> Option<PrivateKeyDer<'static>> {
     let sec1 = match key {
         PrivateKeyDer::Pkcs8(key) => PrivateKeyInfoRef::try_from(key.secret_pkcs8_der()).ok()?.private_key.as_bytes(),
         _ => key.secret_der(),
     };
     let point: &[u8] = &certificate.public_key().subject_public_key.data;
-    // Old versions of Java also drop the zeros at the beginning.
+    // Old versions of Java also drop the scalar's leading zeros, so restore them.
     let scalar = der::field(sec1, 1)?;
     let zeros = vec![0; (point.len() / 2).checked_sub(scalar.len())?];
     let public = wrap(EXPLICIT + 1, &[&wrap(BIT_STRING, &[&[0], point])]);

@@ -1,4 +1,4 @@
-//! Converts stores to PEM settings, for a client that runs on another machine than the files.
+//! Converts keystores and truststores to inline PEM settings, for a client that runs on a machine without the files.
 
 use std::collections::BTreeMap;
 

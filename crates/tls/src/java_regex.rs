@@ -116,7 +116,7 @@ impl<'a> Translator<'a> {
                         Atom::Literal(c) => format!("[{}]", self.range(c, c)),
                         Atom::Translated(text) => text,
                     };
-                    // What is not a class is a back reference or an assertion.
+                    // If `text` is not a character class, it is a back reference or an assertion.
                     let is_unicode = self.flags.contains(['u', 'U']) || !text.starts_with('[');
                     if self.flags.contains('i') && is_unicode { format!("(?i:{text})") } else { text }
                 }
@@ -160,7 +160,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    /// A `-` makes a range only between two characters, and a leading `]` is a member.
+    /// Translates a character class. A `-` forms a range only between two characters, and a leading `]` is a literal.
     fn class(&mut self, depth: usize) -> Option<String> {
         let (negation, mut members) = (if self.skip("^") { "^" } else { "" }, String::new());
         loop {

@@ -1,9 +1,9 @@
 //! TLS and mTLS: keys, certificates and verification, configured by Kafka's `ssl.*` settings. The
 //! crate has no sockets.
 //!
-//! [`TlsSettings`] are read from a listener's settings or a client's properties. [`ServerTls`] and
-//! [`ClientTls`] turn them into configurations for rustls, and replace those when the settings or
-//! the files change. `dry_run` finds what works with Java and not here.
+//! [`TlsSettings`] are read from a listener's settings or a client's properties. [`ServerTls`] and [`ClientTls`] turn
+//! them into configurations for rustls, and replace those configurations when the settings or the files change.
+//! `dry_run` finds setups that work with Java but not with Raftsman.
 //!
 //! Reading order: `settings`; `store` (the file formats); `identity` (our own key and chain);
 //! `trust`, `path` and `restrictions` (whether a peer's chain is accepted); `reload`; `server` and `client`.

@@ -1,6 +1,7 @@
 //! `ssl.principal.mapping.rules`: a list of `DEFAULT` and `RULE:pattern/replacement/[LU]`.
 //!
-//! ACLs name the results, so these must equal Java's, also where those are surprising.
+//! ACLs refer to the resulting principal names, so the names must equal those that Java produces, even where Java's
+//! result is surprising.
 
 use fancy_regex::Regex;
 
@@ -23,7 +24,7 @@ enum Rule {
 #[derive(Debug, Clone)]
 struct Replace {
     pattern: Regex,
-    /// The pattern between anchors.
+    /// `pattern` with anchors at both ends, so that it matches only the whole subject.
     whole: Regex,
     replacement: Vec<Piece>,
     change_case: Option<fn(&str) -> String>,
@@ -64,7 +65,7 @@ impl MappingRules {
         }
     }
 
-    /// The user's name for a subject. It is an error if no rule matches.
+    /// Maps a subject to a principal name. Fails if no rule matches.
     pub fn apply(&self, subject: &str) -> Result<String, TlsError> {
         for rule in &self.rules {
             let Rule::Replace(rule) = rule else { return Ok(subject.to_owned()) };
@@ -126,7 +127,8 @@ fn pieces(replacement: &str, pattern: &Regex) -> Result<Vec<Piece>, TlsError> {
     while let Some(c) = chars.next() {
         pieces.push(match (c, chars.peek().and_then(digit)) {
             ('\\', _) => Piece::Literal(chars.next().unwrap_or(c)),
-            // A group takes as many digits as name one that exists.
+            // As in Java, a group reference consumes further digits as long as they form the number of an existing
+            // group.
             ('$', Some(first)) if first <= groups => {
                 let mut group = first;
                 chars.next();
@@ -136,7 +138,7 @@ fn pieces(replacement: &str, pattern: &Regex) -> Result<Vec<Piece>, TlsError> {
                 }
                 Piece::Group(group)
             }
-            // Kafka keeps a number that is too high as text, if the pattern has any group.
+            // If the pattern has any group, Kafka treats a reference to a nonexistent group as literal text.
             ('$', Some(_)) if groups > 0 => Piece::Literal(c),
             ('$', _) => {
                 chars.next_if_eq(&'{').ok_or_else(no_group)?;
@@ -150,8 +152,8 @@ fn pieces(replacement: &str, pattern: &Regex) -> Result<Vec<Piece>, TlsError> {
 }
 
 impl Replace {
-    /// If the whole subject matches, Kafka replaces every match in it, even an empty one that
-    /// follows another.
+    /// Applies the rule if its pattern matches the whole subject. Like Kafka, this then replaces every match within the
+    /// subject, even an empty match that directly follows another match.
     fn apply(&self, subject: &str) -> Result<Option<String>, fancy_regex::Error> {
         if !self.whole.is_match(subject)? {
             return Ok(None);

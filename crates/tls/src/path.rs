@@ -1,9 +1,9 @@
 //! Path validation by webpki, adapted to the chains of corporate CAs.
 //!
-//! webpki ignores certificate policies, and therefore rejects policy extensions that are marked
-//! critical. Kafka accepts any policy, so these extensions restrict nothing unless a CA requires an
-//! explicit policy (RFC 5280, section 6.1). webpki gets copies without the mark, and verifies the
-//! signatures over the original bytes.
+//! webpki ignores certificate policies, and therefore rejects policy extensions that are marked critical. Kafka accepts
+//! any policy, so these extensions restrict nothing unless a CA requires an explicit policy (RFC 5280, section 6.1).
+//! webpki is therefore given copies of the certificates in which the critical flag is cleared. The signatures are still
+//! verified over the original bytes.
 
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm, TrustAnchor, UnixTime,
@@ -16,8 +16,8 @@ use crate::store::der::{OCTET_STRING, wrap};
 /// The DER encoding of `critical: TRUE`.
 const CRITICAL: [u8; 3] = [1, 1, 0xff];
 
-/// Returns the path from below the trusted CA down to `leaf`. The caller checks the key usages and
-/// the `restrictions`.
+/// Validates the chain, and returns the path that starts below the trusted CA and ends with `leaf`. The caller must
+/// check the key usages and the `restrictions`.
 pub(crate) fn validate<'a>(
     leaf: &'a Certificate<'a>,
     intermediates: &'a [Certificate<'a>],
@@ -28,7 +28,8 @@ pub(crate) fn validate<'a>(
     let mut originals = Vec::new();
     let leaf_copy = without_marks(leaf, &mut originals);
     let copies: Vec<_> = intermediates.iter().map(|link| without_marks(link, &mut originals)).collect();
-    // Otherwise a certificate with altered marks could borrow the signature of its genuine twin.
+    // Reject certificates that differ only in their critical flags. Their copies are equal, so a certificate with
+    // altered flags could pass verification with the signature of the genuine certificate.
     if originals.iter().any(|a| originals.iter().any(|b| a.copy == b.copy && a.signed != b.signed)) {
         return Err(webpki::Error::BadDer);
     }
@@ -90,7 +91,7 @@ impl SignatureVerificationAlgorithm for OverOriginals<'_> {
     }
 }
 
-/// Java checks the extended key usage of the peer's own certificate only.
+/// Accepts any extended key usage, because Java checks it only in the peer's own certificate. `trust` does that check.
 struct AnyUsage;
 
 impl ExtendedKeyUsageValidator for AnyUsage {

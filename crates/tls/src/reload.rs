@@ -25,7 +25,8 @@ use crate::validity::{self, Validity};
 pub(crate) struct Inputs {
     pub settings: TlsSettings,
     keystore: Vec<u8>,
-    /// The JVM's truststore may be unreadable for a listener that verifies no certificates.
+    /// An error in reading the JVM's truststore is kept here instead of failing the load, because a listener that
+    /// verifies no certificates does not need the truststore.
     truststore: Result<Vec<u8>, TlsError>,
 }
 
@@ -100,7 +101,8 @@ impl<C> Loaded<C> {
         any(Side::Server, chains().map(|(own, issuers)| trust.verify_client(own, issuers, now)).collect())
     }
 
-    /// Peers know a node by its subject and hosts, so a replacement that loses them locks it out.
+    /// Checks that this configuration may replace `old`. Peers identify a node by its certificate's subject and hosts,
+    /// so they would reject the node if the new certificate lacked these.
     fn check_follows(&self, old: &Loaded<C>) -> Result<(), TlsError> {
         let (settings, before) = (&self.inputs.settings, &old.inputs.settings);
         if (before.keystore.is_some() && settings.keystore.is_none())
@@ -142,7 +144,7 @@ pub(crate) struct Reloadable<C> {
     pub label: String,
     build: Build<C>,
     current: RwLock<Arc<Loaded<C>>>,
-    /// The failure that was logged last. Its lock also lets only one reload run at a time.
+    /// The failure that was logged last. The mutex also ensures that only one reload runs at a time.
     logged: Mutex<Option<TlsError>>,
 }
 
@@ -162,12 +164,12 @@ impl<C> Reloadable<C> {
         self.current.read().clone()
     }
 
-    /// Waits for a running reload.
+    /// Returns the error of the last reload, if it failed. Blocks while a reload is running.
     pub fn reload_failure(&self) -> Option<TlsError> {
         self.logged.lock().clone()
     }
 
-    /// `None` if nothing has changed.
+    /// Loads and checks the configuration that would replace the current one. Returns `None` if nothing has changed.
     pub fn replacement(&self, settings: &TlsSettings) -> Result<Option<Loaded<C>>, TlsError> {
         let (old, inputs) = (self.current(), Inputs::read(settings.clone())?);
         if inputs == old.inputs {
@@ -175,15 +177,16 @@ impl<C> Reloadable<C> {
         }
         let new = Loaded::new(inputs, self.build)?;
         new.check_follows(&old)?;
-        // A truststore that has only the certificates of the other nodes never passes this check.
+        // Require this check only if the old configuration passes it. A truststore that contains only the other nodes'
+        // certificates never passes.
         if settings.is_between_nodes && old.check_trusts_itself().is_ok() {
             new.check_trusts_itself()?;
         }
         Ok(Some(new))
     }
 
-    /// A replacement that fails is tried again with each call: its file may become readable, or its
-    /// certificate valid.
+    /// Returns whether the configuration was replaced. A failed reload is retried on every call, because the file may
+    /// have become readable, or the certificate may have become valid.
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
         let mut logged = self.logged.lock();
         match self.replacement(settings) {

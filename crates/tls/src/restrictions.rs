@@ -9,8 +9,8 @@ use x509_parser::extensions::{GeneralName, GeneralSubtree, NameConstraints, Pars
 use crate::certificate::{ANY_POLICY, Certificate};
 use crate::subject;
 
-/// `path` begins below the trusted CA and ends with the peer's certificate. An error continues a
-/// sentence about the peer's certificate.
+/// Checks a validated `path`, which starts below the trusted CA and ends with the peer's certificate. The error text
+/// completes a sentence whose subject is the peer's certificate.
 pub(crate) fn check(path: &[&Certificate<'_>]) -> Result<(), &'static str> {
     let mut policies =
         Policies { valid: vec![ANY_POLICY], until_required: u32::MAX, mappings: u32::MAX, any: u32::MAX };
@@ -100,8 +100,9 @@ impl<'a> Policies<'a> {
     }
 }
 
-/// webpki applies name constraints to alternative names only, but the subject names the principal.
-/// Java also checks the subject's CN and email addresses, unless alternative names replace them.
+/// Checks a certificate's subject against a CA's name constraints. webpki applies the constraints only to subject
+/// alternative names, but the principal is derived from the subject. Java also checks the subject's CN and email
+/// addresses, unless subject alternative names take their place.
 fn permits_subject(constraints: &NameConstraints<'_>, link: &Certificate<'_>) -> bool {
     // `is_within` returns `None` for a constraint on another kind of name.
     let permits = |is_within: &dyn Fn(&GeneralName<'_>) -> Option<bool>| {

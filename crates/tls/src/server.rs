@@ -14,7 +14,7 @@ use crate::settings::{ClientAuth, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATIO
 use crate::trust::ClientVerifier;
 use crate::validity::Validity;
 
-/// The accepting side of TLS for one listener.
+/// The server side of TLS for one listener.
 #[derive(Debug)]
 pub struct ServerTls {
     stores: Reloadable<ServerConfig>,
@@ -22,12 +22,13 @@ pub struct ServerTls {
 }
 
 impl ServerTls {
-    /// Reads the stores, and so blocks. `label` begins its lines in the log.
+    /// Reads the keystore and the truststore, which blocks. `label` is the prefix of this listener's log messages.
     pub fn new(label: &str, settings: TlsSettings) -> Result<ServerTls, TlsError> {
         Ok(ServerTls { stores: Reloadable::new(label, settings, build)?, is_current: watch::Sender::new(true) })
     }
 
-    /// Set to false while the metadata, which may name another truststore, is not loaded.
+    /// Pass false while the cluster metadata is not loaded, because its dynamic settings may specify another
+    /// truststore.
     pub fn set_current(&self, is_current: bool) {
         self.is_current.send_replace(is_current);
     }
@@ -43,23 +44,23 @@ impl ServerTls {
         self.stores.current().config.clone()
     }
 
-    /// The user's name for the chain of a finished handshake; `None` if the peer showed none. After
-    /// an error the connection must be closed.
+    /// Returns the principal name for the certificate chain of a completed handshake, or `None` if the peer presented
+    /// no certificate. After an error, the caller must close the connection.
     pub fn peer_principal(&self, chain: Option<&[CertificateDer<'_>]>) -> Result<Option<String>, TlsError> {
         let Some(leaf) = chain.and_then(<[_]>::first) else { return Ok(None) };
         let subject = Certificate::parse(leaf)?.subject_name();
         self.stores.current().inputs.settings.mapping_rules.apply(&subject).map(Some)
     }
 
-    /// The user's name that this listener would give its own certificate.
+    /// The principal name to which this listener would map its own certificate.
     pub fn own_principal(&self) -> Option<String> {
         let current = self.stores.current();
         let subject = current.identities.leaves().next()?.subject_name();
         current.inputs.settings.mapping_rules.apply(&subject).ok()
     }
 
-    /// Reads the stores, and returns whether it took new ones or new settings. If these are
-    /// unusable it keeps the old ones, and logs the reason once.
+    /// Rereads the keystore and the truststore, and returns whether changed stores or settings took effect. If the new
+    /// ones are unusable, the listener keeps the old ones and logs the reason once.
     pub fn reload_if_changed(&self, settings: &TlsSettings) -> bool {
         self.stores.reload_if_changed(settings)
     }
@@ -79,7 +80,7 @@ impl ServerTls {
         self.stores.replacement(settings).map(drop)
     }
 
-    /// Lines for the log about what makes handshakes fail now or soon.
+    /// Returns warnings for the log about problems that make handshakes fail, now or soon.
     pub fn warnings(&self, advertised_hosts: &[&str], now: SystemTime) -> Vec<String> {
         let current = self.stores.current();
         let settings = &current.inputs.settings;
@@ -101,7 +102,7 @@ impl ServerTls {
         warnings.iter().map(|warning| format!("{}: {warning}", self.stores.label)).collect()
     }
 
-    /// When the first certificate of the chain expires.
+    /// The earliest expiry time among the certificates of the chain.
     pub fn expires_at(&self) -> SystemTime {
         self.stores.current().identities.first_chain().map(|own| own.expires_at()).min().unwrap_or(UNIX_EPOCH)
     }

@@ -33,7 +33,7 @@ const JVM_REVOCATION: &str = "-Dcom.sun.net.ssl.checkRevocation";
 
 const STORE_TYPES: &[&str] = &["JKS", "PKCS12", "PEM"];
 
-/// Settings that choose among Java's implementations, with the values that mean what we do anyway.
+/// Settings that select a Java implementation, each with the values that match Raftsman's behavior.
 const JAVA_CHOICES: [(&str, &[&str]); 8] = [
     (node::SSL_KEYSTORE_TYPE.name(), STORE_TYPES),
     (node::SSL_TRUSTSTORE_TYPE.name(), STORE_TYPES),
@@ -93,12 +93,12 @@ impl fmt::Display for StoreSettings {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TlsSettings {
     pub(crate) keystore: Option<StoreSettings>,
-    /// `None` stands for the authorities of the operating system.
+    /// `None` means that the operating system's CAs are trusted.
     pub(crate) truststore: Option<StoreSettings>,
     client_auth: ClientAuth,
     /// The option that asks for revocation checks, if it is on.
     pub(crate) revocation: Option<&'static str>,
-    /// Java's names of the suites that the settings leave. Empty stands for all.
+    /// The Java names of the cipher suites that the settings allow. An empty list allows all suites.
     suites: Vec<String>,
     /// The entries of `ssl.cipher.suites` that are not supported.
     pub(crate) unsupported_suites: Vec<String>,
@@ -140,8 +140,8 @@ impl TlsSettings {
         JAVA_CHOICES[7].0,
     ];
 
-    /// Reads the settings, and no file. `lookup` gives the value that is set for a key, also if it
-    /// is empty.
+    /// Parses the settings without reading any file. `lookup` must return the value that is set for a key, even if that
+    /// value is empty.
     pub fn read(lookup: impl Fn(&str) -> Option<String>) -> Result<TlsSettings, TlsError> {
         let values = Values(&lookup);
         for (key, known) in JAVA_CHOICES {
@@ -172,8 +172,8 @@ impl TlsSettings {
         })
     }
 
-    /// Marks the settings of a listener to which other nodes connect with the same ones. Their
-    /// stores are not replaced by some that would reject each other.
+    /// Marks the settings as those of a listener to which other nodes connect with the same settings. A reload is then
+    /// rejected if the new keystore and truststore would make the nodes reject each other.
     #[must_use]
     pub fn between_nodes(self) -> TlsSettings {
         TlsSettings { is_between_nodes: true, ..self }
@@ -190,7 +190,7 @@ impl TlsSettings {
         self.truststore.as_ref().filter(|store| store.setting == JVM_TRUSTSTORE && is_missing(&store.source))
     }
 
-    /// The cryptography with the allowed suites, and the versions of TLS that these belong to.
+    /// Returns a crypto provider with only the allowed cipher suites, and the TLS versions that these suites belong to.
     pub(crate) fn provider(&self) -> (Arc<CryptoProvider>, Vec<&'static SupportedProtocolVersion>) {
         let mut provider = ring_provider();
         provider.cipher_suites.retain(|suite| self.suites.is_empty() || self.suites.contains(&java_name(suite)));
@@ -277,7 +277,8 @@ impl Values<'_> {
         Ok(Some(StoreSettings { setting, source, password, password_setting, key_password: None }))
     }
 
-    /// Old versions and suites may be listed beside current ones, as they often are; they stay off.
+    /// Returns the allowed cipher suites. Outdated protocol versions and suites are often listed beside current ones.
+    /// That is not an error, but the outdated ones stay disabled.
     fn suites(&self) -> Result<Vec<String>, TlsError> {
         let (protocols, suites) = (self.list(PROTOCOLS), self.list(SUITES));
         if protocols.is_empty() && suites.is_empty() {

@@ -1,5 +1,5 @@
-//! Prints names as Java's `X500Principal.getName()` does. Principals, ACLs and mapping rules from
-//! a Kafka depend on each character.
+//! Formats distinguished names as Java's `X500Principal.getName()` does. The output must match exactly, because
+//! principals, ACLs and mapping rules that were created under Kafka depend on it.
 
 use std::fmt::Write;
 

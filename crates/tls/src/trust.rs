@@ -25,10 +25,11 @@ use crate::error::TlsError;
 use crate::provider::ring_provider;
 use crate::{path, restrictions};
 
-/// Java rejects handshake messages above 32 KiB. Without the list, clients choose for themselves.
+/// The maximum size of the list of accepted CAs that a server sends, because Java rejects handshake messages above 32
+/// KiB. A longer list is omitted, and clients then choose a certificate without it.
 const MAX_HINT_BYTES: usize = 30_000;
 
-/// How extensions allow a certificate for one side of a connection.
+/// The tests of whether a certificate's extended key usage and Netscape type allow its use as a server or as a client.
 struct Purpose {
     by_usage: fn(&ExtendedKeyUsage<'_>) -> bool,
     by_type: fn(&NSCertType) -> bool,
@@ -41,7 +42,7 @@ const CLIENT: Purpose = Purpose { by_usage: |usage| usage.any || usage.client_au
 #[derive(Debug)]
 pub(crate) struct Trust {
     trusted: Vec<(DistinguishedName, CertificateDer<'static>)>,
-    /// Those of them that may vouch for others.
+    /// The trusted certificates that are CAs, and so may issue other certificates.
     authorities: RootCertStore,
     algorithms: WebPkiSupportedAlgorithms,
 }
@@ -55,7 +56,8 @@ impl Trust {
             if is_authority(&certificate) {
                 let unusable = |error| TlsError::new(format!("cannot use {}: {error}", certificate.subject_name()));
                 authorities.add(der.clone()).map_err(unusable)?;
-                // webpki would reject every certificate of this CA. Java ignores a trusted CA's constraints.
+                // Drop name constraints on directory names, because webpki would reject every certificate of this CA.
+                // Java ignores a trusted CA's constraints.
                 if let Some(anchor) = authorities.roots.last_mut().filter(|_| certificate.constrains_subjects()) {
                     anchor.name_constraints = None;
                 }
@@ -72,7 +74,7 @@ impl Trust {
 
     pub fn of_system() -> Result<Trust, TlsError> {
         let mut certificates = rustls_native_certs::load_native_certs().certs;
-        // One odd certificate among the system's must not make the others useless.
+        // Skip unusable certificates, so that one of them does not prevent the use of the system's other CAs.
         certificates.retain(|der| Certificate::parse(der).is_ok() && RootCertStore::empty().add(der.clone()).is_ok());
         Trust::new(certificates)
             .map_err(|_| TlsError::new("this system has no CA certificates; set ssl.truststore.location"))
@@ -82,7 +84,7 @@ impl Trust {
         self.trusted.iter().filter_map(|(_, der)| Certificate::parse(der).ok())
     }
 
-    /// The trusted certificates that have the name of this one's issuer.
+    /// The trusted certificates whose subject is the issuer of `certificate`.
     pub fn issuers_of<'a>(&'a self, certificate: &'a Certificate<'_>) -> impl Iterator<Item = Certificate<'a>> {
         let named = self.trusted.iter().filter(|(subject, _)| subject.as_ref() == certificate.issuer().as_raw());
         named.filter_map(|(_, der)| Certificate::parse(der).ok())
@@ -164,8 +166,8 @@ impl Trust {
         restrictions::check(&[leaf]).map_err(|reason| rejected(leaf, reason))
     }
 
-    /// What a rejected chain has that Java supports, with the remedy. The text continues a sentence
-    /// about `leaf`.
+    /// If a rejected chain uses a feature that Java supports and Raftsman does not, describes that feature and the
+    /// remedy. The text completes a sentence whose subject is `leaf`.
     pub fn unsupported(&self, leaf: &Certificate<'_>, intermediates: &[CertificateDer<'_>]) -> Option<String> {
         const ADD: &str = "add the CA that issued the certificate to the truststore";
         if let Some(algorithm) = leaf.unsupported_signature().filter(|_| !leaf.is_self_issued()) {
@@ -207,8 +209,8 @@ impl Trust {
         self.verify(&parse(der)?, intermediates, now, &SERVER)
     }
 
-    /// webpki applies an authority's name constraints to alternative names only. A host in the CN
-    /// would escape them.
+    /// Whether any CA of the chain has name constraints. If so, a host name in the CN must not be accepted. webpki
+    /// applies name constraints only to subject alternative names, so the CN would bypass them.
     fn has_name_constraints(&self, leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> bool {
         intermediates.iter().chain([leaf]).any(|der| match Certificate::parse(der) {
             Ok(link) => link.constrains_names() || self.issuers_of(&link).any(|issuer| issuer.constrains_names()),
@@ -233,8 +235,9 @@ impl Trust {
 
 type Signed = Result<HandshakeSignatureValid, Error>;
 
-/// A trusted certificate of a single peer must not vouch for others: its holder could take any
-/// name. Version 1 has no mark for authorities.
+/// Whether a trusted certificate is a CA. The trusted certificate of a single peer must not be accepted as an issuer,
+/// because its holder could then impersonate anyone. X.509 version 1 has no CA flag, so a self-issued certificate of
+/// that version is treated as a CA.
 pub(crate) fn is_authority(certificate: &Certificate<'_>) -> bool {
     (certificate.is_ca() && certificate.may(KeyUsage::key_cert_sign))
         || (certificate.is_version_1() && certificate.is_self_issued())
@@ -261,7 +264,7 @@ fn untrusted(leaf: &Certificate<'_>) -> Error {
     rejected(leaf, &reason)
 }
 
-/// An error that names the certificate, which those of rustls do not.
+/// Builds an error that names the rejected certificate. The errors of rustls do not name it.
 fn rejected(leaf: &Certificate<'_>, reason: &str) -> Error {
     let error = TlsError::new(format!("the peer's certificate {} {reason}", shortened(&leaf.subject_name())));
     CertificateError::Other(OtherError(Arc::new(error))).into()
@@ -316,7 +319,8 @@ impl ServerCertVerifier for ServerVerifier {
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: Trust,
-    /// Java's clients show only a certificate whose issuer is in this list.
+    /// The accepted CAs, which are sent to clients. Java clients present a certificate only if its issuer is in this
+    /// list.
     hints: Vec<DistinguishedName>,
     is_required: bool,
 }

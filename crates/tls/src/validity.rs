@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime};
 use crate::certificate::{Certificate, print_time, unix_time};
 use crate::trust::Trust;
 
-/// A certificate expires soon in the last quarter of its lifetime, which automatic renewal does not reach. These are
-/// the bounds of that period.
+/// A certificate is reported as expiring soon during the last quarter of its lifetime, because automatic renewal
+/// normally happens earlier. These constants are the maximum and minimum length of that period.
 const MAX_NOTICE: Duration = Duration::from_secs(30 * 24 * 3600);
 const MIN_NOTICE: Duration = Duration::from_secs(600);
 
@@ -19,7 +19,8 @@ pub struct Validity {
     pub expires_at: SystemTime,
     /// Whether this is the CA at the end of the chain. Nodes and Java ignore its dates, but OpenSSL does not.
     pub is_anchor: bool,
-    /// Whether peers may have a path without this certificate, as with a root that an older root has cross-signed.
+    /// Whether peers may validate the chain without this certificate. An example is a root CA that an older root CA has
+    /// cross-signed.
     pub may_be_unused: bool,
 }
 
@@ -48,7 +49,8 @@ impl Validity {
         }
     }
 
-    /// Continues a sentence about the certificate, unless the certificate is valid for long enough.
+    /// Describes why the certificate is invalid, or that it expires soon. The text completes a sentence whose subject
+    /// is the certificate. Returns `None` if there is no such problem.
     pub fn problem(&self, now: SystemTime) -> Option<String> {
         let (state, time) = match self.state(now) {
             ValidityState::NotYetValid => ("is not valid before", self.begins_at),
@@ -85,8 +87,9 @@ pub(crate) fn of_path<'a>(chain: impl Iterator<Item = Certificate<'a>>, trust: O
     path
 }
 
-/// Without a trusted issuer, it is unknown where the peers' paths end. A cross-signed root looks like an intermediate
-/// CA, so the leaf's issuer counts as needed only if another intermediate CA follows it.
+/// Marks the certificates that peers may not need, for a chain without a trusted issuer. In that case it is unknown
+/// where the peers' paths end. A cross-signed root looks like an intermediate CA, so the leaf's issuer is considered
+/// necessary only if another intermediate CA follows it.
 fn mark_possibly_unused(path: &mut [Validity]) {
     let needed = if path.get(2).is_some_and(|third| !third.is_anchor) { 2 } else { 1 };
     path.iter_mut().skip(needed).for_each(|validity| validity.may_be_unused = true);

@@ -8,7 +8,7 @@ pub(crate) const BIT_STRING: u8 = 0x03;
 pub(crate) const OCTET_STRING: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
-/// The tag `[0]`; `[1]` is one more.
+/// The context-specific tag `[0]`. Add 1 for the tag `[1]`.
 pub(crate) const EXPLICIT: u8 = 0xa0;
 
 /// The contents of a sequence's field.

@@ -1,5 +1,5 @@
-//! Java's own format: a header, entries of keys and of trusted certificates, and a SHA-1 digest of
-//! the password and all of that. Only keys are encrypted, so a truststore needs no password.
+//! JKS, Java's own keystore format. A file has a header, entries for keys and trusted certificates, and a SHA-1 digest
+//! over the password and all preceding bytes. Only keys are encrypted, so a truststore needs no password.
 
 use ring::digest::{Context, Digest, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use super::{KeyEntry, Password, der};
 use crate::error::TlsError;
 
-/// The format's constant between password and contents in the digest.
+/// The constant that JKS inserts between the password and the contents when it computes the digest.
 const DIGEST_INFIX: &[u8] = b"Mighty Aphrodite";
 const KEY_ENTRY: u32 = 1;
 const TRUSTED_ENTRY: u32 = 2;
@@ -49,7 +49,8 @@ fn open<'a>(bytes: &'a [u8], password: Password<'_>) -> Result<Vec<Entry<'a>>, T
     }
 }
 
-/// A key is a salt, the PKCS#8 bytes combined with a chain of digests, and their own digest.
+/// Decrypts a key. The encrypted form has three parts: a salt, the PKCS#8 bytes combined by XOR with a chain of SHA-1
+/// digests, and a digest of the password and the plaintext.
 fn decrypt(encrypted: &[u8], password: &str) -> Option<Vec<u8>> {
     let (salt, rest) = der::field(encrypted, 1)?.split_first_chunk::<SHA1_OUTPUT_LEN>()?;
     let (hidden, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;

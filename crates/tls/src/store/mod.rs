@@ -1,5 +1,5 @@
-//! Reads keystores and truststores. The first bytes tell the format, whatever `ssl.*.type` says:
-//! today's `keytool` writes PKCS#12 into files named `.jks`, and Java opens either.
+//! Reads keystores and truststores. The format is detected from the first bytes, regardless of `ssl.*.type`, because
+//! current versions of `keytool` write PKCS#12 into files named `.jks`, and Java opens either format.
 
 pub(crate) mod der;
 mod jks;
@@ -15,10 +15,11 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use crate::error::TlsError;
 use crate::settings::{KEYSTORE_LOCATION, Source, StoreSettings};
 
-/// A setting that names the wrong file must not fill the memory.
+/// The maximum size of a store. The limit keeps a setting that names the wrong file from exhausting the memory.
 const MAX_STORE_BYTES: u64 = 16 << 20;
 
-/// A private key with the certificates among which its chain is. The likeliest comes first.
+/// A private key, and the certificates from which its chain is built. The certificate that most likely belongs to the
+/// key comes first.
 pub(crate) struct KeyEntry {
     pub key: PrivateKeyDer<'static>,
     pub certificates: Vec<CertificateDer<'static>>,
@@ -45,7 +46,7 @@ fn store_password(store: &StoreSettings) -> Password<'_> {
     Password { text: store.password.as_ref().map(|secret| secret.0.as_str()), setting: store.password_setting }
 }
 
-/// A key without a password of its own has that of its store.
+/// Returns the key's password, which defaults to the store's password.
 fn key_password(store: &StoreSettings) -> Password<'_> {
     let text = store.key_password.as_ref().or(store.password.as_ref()).map(|secret| secret.0.as_str());
     Password { text, setting: crate::settings::KEY_PASSWORD }
@@ -55,7 +56,7 @@ enum Format {
     Jks,
     Pkcs12,
     Pem,
-    /// A single certificate in binary.
+    /// A single DER-encoded certificate.
     Certificate,
 }
 
@@ -114,7 +115,7 @@ pub(crate) fn keys(bytes: &[u8], store: &StoreSettings) -> Result<Vec<KeyEntry>,
     }
 }
 
-/// The certificates that a store trusts. As in Java, of a key's chain that is only the first.
+/// The certificates that a store trusts. As in Java, only the first certificate of a key's chain is trusted.
 pub(crate) fn trusted(bytes: &[u8], store: &StoreSettings) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     match format(bytes)? {
         Format::Jks => jks::trusted(bytes, store_password(store)),

@@ -14,7 +14,7 @@ struct Block {
 
 impl Block {
     fn decode(&self) -> Result<Vec<u8>, TlsError> {
-        // A value from an environment variable may still have its `\n`.
+        // A value from an environment variable may contain literal `\n` sequences instead of line breaks.
         let base64: String = self.body.replace("\\n", "").split_whitespace().collect();
         STANDARD.decode(base64).map_err(|_| TlsError::new("a PEM block is not valid base64; copy it again"))
     }

@@ -13,7 +13,8 @@ const DATA: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 7, 1];
 /// 1.2.840.113549.1.12.10.1.2
 const ENCRYPTED_KEY_BAG: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 12, 10, 1, 2];
 
-/// OpenSSL does not mark certificates as trusted, so a store without keys trusts all that it has.
+/// Returns the trusted certificates. OpenSSL does not mark certificates as trusted, so in a store without keys, all
+/// certificates are trusted.
 pub(super) fn trusted(bytes: &[u8], password: Password<'_>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let archive = open(bytes, password)?;
     let is_trusted = |bag: &&CertificateBag| archive.keys.is_empty() || bag.trusted || bag.local_key_id.is_some();
@@ -32,8 +33,8 @@ pub(super) fn keys(bytes: &[u8], password: Password<'_>) -> Result<Vec<KeyEntry>
     Ok(archive.keys.iter().map(entry).collect())
 }
 
-/// Decrypts a PKCS#8 key. Our library has the ciphers of PKCS#12, which Java allows here, only for
-/// whole stores. So the key goes into a store of its own.
+/// Decrypts a PKCS#8 key. Java allows such a key to be encrypted with the ciphers of PKCS#12, but our library supports
+/// those ciphers only for whole stores. The key is therefore wrapped in a PKCS#12 store first.
 pub(super) fn decrypt_key(encrypted: &[u8], password: Password<'_>) -> Result<PrivateKeyDer<'static>, TlsError> {
     let typed = |oid: &[u8], value: &[u8]| wrap(SEQUENCE, &[&wrap(OID, &[oid]), &wrap(EXPLICIT, &[value])]);
     let list_of = |item: &[u8]| typed(DATA, &wrap(OCTET_STRING, &[&wrap(SEQUENCE, &[item])]));
