@@ -1,4 +1,5 @@
-//! Syncs of real files, which a node omits if its data is disposable. On macOS, each sync empties the drive's cache.
+//! Syncs real files to disk (fsync). A node skips the syncs if its data is disposable. On macOS, each sync flushes the
+//! drive's whole cache.
 
 use std::fs::File;
 use std::io;

@@ -36,7 +36,7 @@ pub enum BoundSocket {
 }
 
 impl BoundSocket {
-    /// Listens on `address`. Outside a simulation, `bind` does that.
+    /// Listens on `address`. Outside a simulation, the function `bind` creates the socket.
     ///
     /// # Errors
     /// The port is in use, or the address is not one of this machine.

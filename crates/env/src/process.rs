@@ -1,4 +1,5 @@
-//! State that belongs to a process or a thread. Simulated processes and threads share the real ones.
+//! State that belongs to a process or a thread. Plain statics and thread-locals are not enough, because all simulated
+//! processes and threads share one real process and thread.
 
 use std::any::{Any, TypeId};
 use std::ops::Deref;
@@ -40,11 +41,11 @@ pub fn with_thread_local<T: Default + 'static, R>(key: &'static LocalKey<T>, acc
     access(value.downcast_ref().expect("the key is the type"))
 }
 
-/// The [`substitute`] for the ID that a kernel draws when it boots.
+/// The [`substitute`] for the random boot ID that the kernel generates at each boot.
 #[derive(Debug, Clone)]
 pub struct BootId(pub String);
 
-/// Returns what a simulation has given this process in place of a part of its machine, such as its disks.
+/// Returns the object that the simulation provides to this process in place of a real resource, such as its disks.
 #[inline]
 pub fn substitute<T: Any + Clone>() -> Option<T> {
     simulation::current()?.substitute(TypeId::of::<T>())?.downcast_ref().cloned()

@@ -33,7 +33,8 @@ pub fn multi_thread(name: &str, threads: usize) -> Builder {
     Builder { real, workers: Some(threads) }
 }
 
-/// Like [`Runtime::block_on`], but `work` may call [`spawn_local`](crate::task::spawn_local). Such tasks end with it.
+/// Like [`Runtime::block_on`], but `work` may call [`spawn_local`](crate::task::spawn_local). Such tasks are dropped
+/// when `work` completes.
 pub fn block_on_local(runtime: Runtime, work: impl Future<Output = ()>) {
     runtime.run(true, pin!(work));
 }

@@ -23,7 +23,7 @@ pub type LocalTask = Pin<Box<dyn Future<Output = ()>>>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RuntimeId(pub usize);
 
-/// When a timer fires in the simulation's own time, and a serial number.
+/// Identifies a timer by its deadline in simulated time and a serial number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimerId(pub Duration, pub u64);
 
@@ -93,7 +93,7 @@ pub fn current() -> Option<&'static dyn Simulation> {
     if cfg!(debug_assertions) { SIMULATION.get() } else { None }
 }
 
-/// For objects that a simulation has created.
+/// Returns the current simulation, and panics if there is none. Only objects that a simulation has created call this.
 pub(crate) fn running() -> &'static dyn Simulation {
     current().expect("a simulated object is used only within its simulation")
 }

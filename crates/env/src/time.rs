@@ -11,7 +11,7 @@ use tokio::task::coop::{has_budget_remaining, unconstrained};
 
 use crate::simulation::{self, TimerId};
 
-/// The deadline of a timer whose duration is too long to add to the present.
+/// Replaces a timer's duration if adding that duration to the current time would overflow.
 const NEVER: Duration = Duration::from_secs(30 * 365 * 86_400);
 
 /// The time of day. It may jump in either direction.
@@ -244,7 +244,8 @@ impl<F: Future> Future for Timeout<F> {
     }
 }
 
-/// Work that uses up its task's budget in every poll must still time out.
+/// Polls the timer of a timeout. If the work has just used up the task's cooperative scheduling budget, the budget is
+/// ignored. Otherwise work that does so in every poll would never time out.
 fn poll_deadline(mut sleep: Pin<&mut Sleep>, had_budget: bool, cx: &mut Context<'_>) -> Poll<()> {
     if had_budget && !has_budget_remaining() {
         Pin::new(&mut unconstrained(sleep)).poll(cx)
