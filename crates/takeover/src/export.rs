@@ -16,12 +16,13 @@ use crate::Findings;
 use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
 use crate::topic_defaults::convert_for_kafka;
 
-/// How far the snapshot's epoch is above Kafka's last one. A voter that the takeover gave up may have
-/// been elected in epochs that left nothing in the others' logs.
+/// How far the snapshot's epoch is above Kafka's last epoch. A voter that was excluded from the migration may have been
+/// elected in later epochs, which left no trace in the other voters' logs.
 const EPOCHS_SKIPPED: i32 = 100_000;
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
 
-/// Feature levels, each with the lowest `metadata.version` of a Kafka that has it.
+/// Each entry has a feature, one of its levels, and the lowest `metadata.version` of a Kafka release that supports that
+/// level.
 const FEATURE_LEVELS: [(&str, i16, i16); 6] = [
     (features::GROUP_VERSION, 1, level::KAFKA_4),
     (features::TRANSACTION_VERSION, 1, level::KAFKA_4),
@@ -33,7 +34,7 @@ const FEATURE_LEVELS: [(&str, i16, i16); 6] = [
 
 #[derive(Debug, Clone, Copy)]
 pub struct ExportOptions<'a> {
-    /// The voters of a dynamic quorum (KIP-853). Empty if the files name them.
+    /// The voters of a dynamic quorum (KIP-853). Empty for a static quorum, whose voters are in the properties files.
     pub voters: &'a [Voter],
     /// Whether `metadata.version` may rise above the original one, if the cluster needs that.
     pub may_upgrade: bool,
@@ -48,7 +49,8 @@ pub struct Export {
     pub findings: Findings,
 }
 
-/// Where Kafka's log goes on. Epochs of brokers are offsets there, so it is above the image's version.
+/// The position at which Kafka's metadata log continues. Kafka uses offsets as broker epochs, and Raftsman uses image
+/// versions, so the offset must be above the image's version.
 pub fn export_position(image: &MetadataImage) -> Position {
     let epoch = image.origin.map_or(0, |origin| origin.quorum_epoch).saturating_add(EPOCHS_SKIPPED);
     Position { epoch: epoch.into(), end_offset: i64::try_from(image.version + 1).unwrap_or(i64::MAX) }
@@ -86,7 +88,7 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     Ok(Export { position, metadata_version, snapshot, findings })
 }
 
-/// Kafka stores ACLs for groups of users, but its StandardAuthorizer matches them with nobody.
+/// Warns of ACLs for groups of users. Kafka stores such ACLs, but its StandardAuthorizer never applies them to a user.
 fn report_group_acls(image: &MetadataImage, findings: &mut Findings) {
     let of_groups = image.acls.iter().filter(|(_, acl)| acl.user_group().is_some());
     let principals: BTreeSet<&str> = of_groups.map(|(_, acl)| &*acl.principal).collect();
@@ -99,7 +101,8 @@ fn report_group_acls(image: &MetadataImage, findings: &mut Findings) {
     }
 }
 
-/// Kafka would make mirror topics writable, and never end the source's open transactions in them.
+/// Returns an obstacle if there are cluster links. Kafka would make mirror topics writable, and would never end the
+/// source cluster's open transactions in them.
 fn cluster_links(image: &MetadataImage) -> Option<String> {
     let names = image.links.keys().map(|name| &**name).collect::<Vec<_>>().join(", ");
     (!names.is_empty()).then(|| {
@@ -109,7 +112,8 @@ fn cluster_links(image: &MetadataImage) -> Option<String> {
     })
 }
 
-/// Kafka cannot read our objects, so it would show these topics without their older records.
+/// Returns an obstacle if topics have records in object storage. Kafka cannot read Raftsman's objects, so it would
+/// serve these topics without their older records.
 fn topics_in_bucket(image: &MetadataImage) -> Option<String> {
     let tiered = image.configs_of(ConfigResourceType::Topic);
     let tiered = tiered.filter(|(_, settings)| topic::REMOTE_STORAGE_ENABLE.set_in(settings) == Some(true));
@@ -125,7 +129,8 @@ fn topics_in_bucket(image: &MetadataImage) -> Option<String> {
     })
 }
 
-/// The level that the cluster had under Kafka, or a higher one if it has come to need that.
+/// Returns the `metadata.version` that the cluster had under Kafka, or a higher one if the cluster now uses features
+/// that require it.
 fn metadata_version(image: &MetadataImage, may_upgrade: bool, findings: &mut Findings) -> i16 {
     let original = image.origin.map_or(level::OURS, |origin| origin.metadata_version);
     let finalized = FEATURE_LEVELS.iter().filter(|(name, level, _)| image.feature_level(name) >= *level);
@@ -163,7 +168,8 @@ fn feature_records(image: &MetadataImage, metadata_version: i16) -> Vec<(KafkaRe
     levels.map(|level| (record(level), 0)).collect()
 }
 
-/// The features are left out: the broker registers again with Kafka's.
+/// Builds a broker's registration. The supported features are omitted, because the broker reports Kafka's features when
+/// it registers again.
 fn broker_record(broker: &BrokerRegistration, has_directories: bool) -> KafkaRecord {
     let end_points = broker.listeners.iter().map(|listener| BrokerEndpoint {
         name: text(&listener.name),
@@ -183,9 +189,11 @@ fn broker_record(broker: &BrokerRegistration, has_directories: bool) -> KafkaRec
     })
 }
 
-/// Version 1 has directories, and version 2 eligible leader replicas. With those the partition is as
-/// Kafka leaves one whose brokers are all down: it needs the last leader if none of them has stopped
-/// cleanly. Without them Kafka elects from the ISR, so that has the replicas with all committed records.
+/// Builds a partition's record. Version 1 has directories, and version 2 also has eligible leader replicas (ELR).
+///
+/// With ELR, the partition gets the state that Kafka gives a partition whose brokers are all down. That state includes
+/// the last leader, which Kafka needs if no broker has shut down cleanly. Without ELR, Kafka elects a leader from the
+/// ISR, so the ISR lists the replicas that have all committed records.
 fn partition_record(topic_id: TopicId, index: i32, partition: &PartitionImage, version: i16) -> KafkaRecord {
     let ids = |list: &[BrokerId]| list.iter().map(|id| id.0).collect::<Vec<_>>();
     let choices = [&partition.isr[..], &partition.elr, partition.last_known_leader.as_slice()];
@@ -216,14 +224,14 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
         change(std::sync::Arc::make_mut(configs.entry(resource).or_default()));
     };
     if image.topic_by_name(SHARE_STATE_TOPIC).is_some() {
-        // Kafka's records there build on each other, so it must not be compacted.
+        // Kafka writes incremental updates to this topic, so the topic must not be compacted.
         change(ConfigResource::topic(SHARE_STATE_TOPIC), &|settings| {
             settings.insert(topic::CLEANUP_POLICY.name().into(), "delete".into());
             settings.insert(topic::RETENTION_MS.name().into(), "-1".into());
         });
     }
     if image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 {
-        // Kafka relies on this value with eligible leader replicas.
+        // If eligible leader replicas are enabled, Kafka relies on a cluster-wide `min.insync.replicas`.
         change(ConfigResource::cluster(), &|settings| {
             settings.entry(node::MIN_INSYNC_REPLICAS.name().into()).or_insert_with(|| "1".into());
         });
@@ -263,7 +271,7 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     records
 }
 
-/// What Kafka does instead, if `key` is one of the settings that let records wait.
+/// If `key` is one of the settings that postpone the delivery of records, describes how Kafka behaves without it.
 fn effect_on_queues(key: &str) -> Option<&'static str> {
     let effects = [
         (topic::DELIVERY_DELAY_MS.name(), "delivers all records immediately, including those that are not due"),
@@ -273,7 +281,7 @@ fn effect_on_queues(key: &str) -> Option<&'static str> {
     effects.into_iter().find_map(|(name, effect)| (name == key).then_some(effect))
 }
 
-/// Whether Apache Kafka lacks a dynamic setting. It rejects changes to a topic that has such a setting.
+/// Whether a dynamic setting exists only in Raftsman. Apache Kafka rejects changes to a topic that has such a setting.
 fn is_own(resource_type: ConfigResourceType, name: &str) -> bool {
     let key = match resource_type {
         ConfigResourceType::Topic => TopicConfig::key(name),

@@ -1,8 +1,7 @@
-/// What an operator has to know before a cluster changes sides. Each text is one sentence with its
-/// remedy.
+/// What an operator has to know before a migration or a rollback. Each text is one sentence, and includes the remedy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// Nothing is changed while there is one of these.
+    /// Problems that block the migration or rollback. Nothing is changed while any of them exists.
     pub obstacles: Vec<String>,
     /// Settings and data that the migration drops or ignores.
     pub losses: Vec<String>,

@@ -1,10 +1,10 @@
 //! Migrates a cluster from Apache Kafka in place, and rolls it back. The crate `server` does the
 //! I/O.
 //!
-//! The partitions' files are the same for both, so only the metadata is converted. [`kraft`] reads
-//! Kafka's metadata log and writes its snapshots. [`import`] turns Kafka's metadata into an image,
-//! and [`export`] an image into Kafka's records. [`check_node`] compares a node's settings with what
-//! it was under Kafka. [`agreement`] decides when the nodes may change their directories.
+//! Kafka and Raftsman use the same partition files, so only the metadata is converted. [`kraft`] reads Kafka's metadata
+//! log and writes its snapshots. [`import`] turns Kafka's metadata into an image, and [`export`] turns an image into
+//! Kafka's records. [`check_node`] compares a node's settings with those that it had under Kafka. [`agreement`] decides
+//! when the nodes may change their directories.
 
 pub mod agreement;
 mod export;

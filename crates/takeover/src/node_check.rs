@@ -15,7 +15,7 @@ use crate::kraft::{KafkaMetadata, level};
 /// Kafka's names of the security protocols, by code. Bit 0 is TLS and bit 1 SASL.
 const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
-/// Settings whose default is not Kafka's: name, ours, and Kafka's.
+/// Settings whose default differs from Kafka's, as (name, Raftsman's default, Kafka's default).
 const DIFFERENT_DEFAULTS: [(&str, &str, &str); 7] = [
     (node::LOG_DURABILITY.name(), "flushed", "written"),
     (node::BROKER_SESSION_TIMEOUT_MS.name(), "1000", "9000"),
@@ -30,14 +30,14 @@ const DIFFERENT_DEFAULTS: [(&str, &str, &str); 7] = [
 pub struct NodeFacts<'a> {
     pub node_id: BrokerId,
     pub has_authorizer: bool,
-    /// The listeners that the broker advertises, each with the code of its security protocol. Empty
-    /// without that role.
+    /// The listeners that the broker advertises, each with the code of its security protocol. Empty if the node is not
+    /// a broker.
     pub listeners: Vec<(&'a str, i16)>,
     pub controller_listeners: Vec<(&'a str, i16)>,
     pub file: &'a StaticSettings,
 }
 
-/// Finds what would leave the node more open than Kafka was, or would let it promise less.
+/// Finds settings that would make the node less secure than it was under Kafka, or would weaken its guarantees.
 pub fn check_node(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Findings {
     let mut obstacles = Vec::new();
     if !kafka.acls.is_empty() && !node.has_authorizer {
@@ -84,7 +84,8 @@ fn weaker(listeners: &[(&str, i16)], registered: Vec<(&Str, i16)>) -> Vec<String
     weaker.collect()
 }
 
-/// Protective settings that were altered under Kafka, and that only the file can have here.
+/// Returns an obstacle if security-related settings were set dynamically under Kafka, but Raftsman reads them only from
+/// `server.properties`, and that file lacks the same values.
 fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     let layer = |name: String, scope| {
         let settings = kafka.configs.get(&(ConfigResourceType::Broker.code(), Str::from(name)));
@@ -99,7 +100,7 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
         .chain(layer(node.node_id.to_string(), BrokerConfigScope::Broker));
     let in_force: BTreeMap<_, _> = layers.collect();
     let lost = in_force.into_iter().filter(|(key, (value, scope))| {
-        // The file's value has been resolved.
+        // A dynamic value with a `${...}` placeholder cannot be compared, because the file's value is already resolved.
         let is_same = |given: &String| given.trim() == value.trim() || value.contains("${");
         is_protective(key)
             && is_used(key)
@@ -116,7 +117,8 @@ fn only_dynamic(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     })
 }
 
-/// Here all brokers have the same value: the cluster's, or else that of the files.
+/// Returns an obstacle if the broker has its own dynamic `min.insync.replicas` that is higher than the common value. In
+/// Raftsman, all brokers use the same value: the cluster-wide one, or else the one in `server.properties`.
 fn own_min_insync_replicas(kafka: &KafkaMetadata, node: &NodeFacts<'_>) -> Option<String> {
     let setting = node::MIN_INSYNC_REPLICAS;
     let dynamic = |name: String| setting.set_in(kafka.configs.get(&(ConfigResourceType::Broker.code(), name.into()))?);
@@ -154,8 +156,9 @@ fn revived_settings(kafka: &KafkaMetadata, file: &StaticSettings) -> Vec<String>
         .collect()
 }
 
-/// Names what a broker had under Kafka and does not have now: it would lead with empty replicas.
-/// `directories` are the ids in `log.dirs`, and `replicas` the topics and partitions there.
+/// Returns an obstacle if a broker lacks directories or replicas that it had under Kafka, because the broker would
+/// become a leader with empty replicas. `directories` are the directory ids in `log.dirs`, and `replicas` are the topic
+/// partitions in those directories.
 pub fn missing_directories(
     kafka: &KafkaMetadata,
     broker: BrokerId,
@@ -186,8 +189,8 @@ pub fn missing_directories(
     })
 }
 
-/// The settings that the file does not have, and whose default differs from this Kafka's: name, ours,
-/// and Kafka's.
+/// Returns the settings that are not in `file` and whose default differs from that of this Kafka release, as (name,
+/// Raftsman's default, Kafka's default).
 pub fn different_defaults(
     kafka: &KafkaMetadata,
     file: &StaticSettings,

@@ -8,15 +8,15 @@ use crate::Findings;
 const STATIC_IN_KAFKA: [&str; 2] =
     [node::TRANSACTIONAL_ID_EXPIRATION_MS.name(), node::OFFSETS_RETENTION_MINUTES.name()];
 
-/// Kafka applies a dynamic default only under its first name: `log.retention.ms`, but not
-/// `log.retention.hours`.
+/// Whether Kafka ignores a dynamic broker setting. Kafka applies a dynamic topic default only under its primary name:
+/// `log.retention.ms`, but not `log.retention.hours`.
 pub(crate) fn is_ignored_by_kafka(name: &str) -> bool {
     STATIC_IN_KAFKA.contains(&name)
         || TopicConfig::defaulted_by(name).is_some_and(|key| key.synonyms.iter().skip(1).any(|it| it.name == name))
 }
 
-/// Rewrites the settings of one broker, or of all, so that they have the same effect under Kafka.
-/// A single value that Kafka rejects makes it ignore all of them, including the retention.
+/// Rewrites the dynamic settings of one broker, or the cluster-wide ones, so that they have the same effect under
+/// Kafka. If Kafka rejects a single value, it ignores all of these settings, including the retention.
 pub(crate) fn convert_for_kafka(settings: &mut Settings, findings: &mut Findings) {
     for name in STATIC_IN_KAFKA {
         if let Some(value) = settings.remove(name) {

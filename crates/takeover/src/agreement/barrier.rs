@@ -10,24 +10,24 @@ use crate::findings::MAX_NAMED;
 use crate::kraft::{KafkaMetadata, Position};
 use crate::node_check::no_authorizer;
 
-/// How long the report of a node that has not claimed its directories counts. Without its process the
-/// lock is gone, and the old side may run there again.
+/// How long the report of a node that has not claimed its directories stays valid. If the node's process exits, its
+/// lock is released, and the previous software (Kafka, or Raftsman in a rollback) may run there again.
 const READY_FOR: Duration = Duration::from_secs(2);
 
-/// How long the way back is held up for a node that need not be there, after its last report.
+/// How long a rollback waits for an optional node after that node's last report.
 const OPTIONAL_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A voter's response to a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Decision {
-    /// Another voter decides. The text says whom this one misses, and may be empty.
+    /// Another voter decides. The text names the nodes that this voter has no report from, and may be empty.
     Defer(String),
-    /// What the deciding voter waits for.
+    /// The node must wait. The text says what the deciding voter is waiting for.
     Wait(String),
-    /// What stands in the way.
+    /// The migration or rollback cannot proceed. The text describes the obstacle.
     Stop(String),
     Claim,
-    /// All have claimed their directories: the reporting node takes its last step.
+    /// All nodes have claimed their directories, so the reporting node takes its last step.
     Commit,
 }
 
@@ -37,19 +37,20 @@ pub struct Barrier {
     node_id: BrokerId,
     voters: BTreeSet<BrokerId>,
     brokers: BTreeSet<BrokerId>,
-    /// What stands in the way if this controller's metadata is the cluster's.
+    /// The obstacle that was found in this controller's metadata. It applies only if this controller is the deciding
+    /// voter.
     obstacle: Option<String>,
-    /// The metadata that is taken over. `None` on the way back.
+    /// The Kafka metadata that is being migrated. `None` in a rollback.
     kafka: Option<KafkaMetadata>,
     image: MetadataImage,
     own: Report,
     others: BTreeMap<BrokerId, (Report, MonotonicTime)>,
-    /// Nodes that are not waited for, but have come and are not done.
+    /// The nodes that are not required, but have sent a report and have not finished yet.
     optional_nodes: BTreeMap<BrokerId, (Stage, MonotonicTime)>,
 }
 
 impl Barrier {
-    /// `image` is this controller's metadata, or what `import` makes of it.
+    /// `image` is this controller's metadata. In a migration, it is the result of `import`.
     pub fn new(
         own: Report,
         voters: BTreeSet<BrokerId>,
@@ -57,7 +58,8 @@ impl Barrier {
         kafka: Option<KafkaMetadata>,
         obstacle: Option<String>,
     ) -> Barrier {
-        // Brokers that were taken out of service are often still registered.
+        // Require only the registered brokers that have replicas or are unfenced, because decommissioned brokers are
+        // often still registered.
         let partitions = image.topics.values().flat_map(|topic| topic.partitions.values());
         let mut brokers: BTreeSet<BrokerId> = partitions.flat_map(|partition| &partition.replicas).copied().collect();
         brokers.retain(|id| image.broker(*id).is_some());
@@ -91,7 +93,7 @@ impl Barrier {
             return Decision::Defer(format!("controller {}, which migrates in the opposite direction", self.node_id));
         }
         if node_id == self.node_id {
-            // It may also come over the network, and late.
+            // This controller's own report may also arrive over the network, and late. Ignore it if it is outdated.
             if stage >= self.own.stage {
                 self.own = report;
             }
@@ -106,7 +108,7 @@ impl Barrier {
         self.hindrance().unwrap_or_else(|| self.next_step(node_id, stage))
     }
 
-    /// The reports of the nodes that are waited for, as far as they are there.
+    /// The reports received so far from the required nodes, including this controller's own.
     pub fn reports(&self) -> impl Iterator<Item = &Report> {
         [&self.own].into_iter().chain(self.others.values().map(|(report, _)| report))
     }
@@ -115,8 +117,9 @@ impl Barrier {
         self.reports().filter(|report| self.voters.contains(&report.node_id))
     }
 
-    /// Whether a voter is Kafka's with another export, or a majority with something else. Then this
-    /// controller was left out of the way back, and its metadata is outdated.
+    /// Whether a rollback has happened without this controller, so that its metadata is outdated. Only voters that
+    /// already have Kafka's metadata, at another position than `export`, are considered. It is enough if one of them
+    /// has at least the epoch of `export`, or if they are a majority.
     pub fn is_superseded(&self, export: Position) -> bool {
         let is_kafkas = |report: &&Report| report.stage == Stage::Done && !report.has_raftsman_log;
         let others: Vec<Position> =
@@ -129,7 +132,7 @@ impl Barrier {
         self.voters.union(&self.brokers).copied().filter(|id| !self.own.without.contains(id))
     }
 
-    /// Why this controller cannot decide, or not yet.
+    /// Returns the response to send if this controller cannot decide, or cannot decide yet.
     fn hindrance(&self) -> Option<Decision> {
         let (id, without) = (self.node_id, &self.own.without);
         if !self.voters.contains(&id) || without.contains(&id) {
@@ -156,7 +159,8 @@ impl Barrier {
         if !missing.is_empty() {
             return Some(Decision::Wait(waited_for));
         }
-        // With different lists, two voters could each give up the other one and decide.
+        // All voters must have the same `takeover.without`. Otherwise two voters could exclude each other, and both
+        // would decide.
         if let Some(other) = self.voter_reports().find(|report| report.without != *without) {
             return Some(Decision::Wait(format!(
                 "controllers {id} and {} to have the same takeover.without",
@@ -166,11 +170,13 @@ impl Barrier {
         self.obstacle.clone().or_else(|| self.reports().find_map(|report| self.objection(report))).map(Decision::Stop)
     }
 
-    /// Brokers set aside replicas that the metadata does not know, so it must not be older than they are.
+    /// Returns the obstacle that a node's report reveals, if any. In particular, the metadata must not be older than
+    /// the node's replicas, because brokers set aside replicas that are not in the metadata.
     fn objection(&self, report: &Report) -> Option<String> {
         let node = report.node_id;
         let Some(kafka) = &self.kafka else {
-            // After the first claim, Raftsman cannot be started to correct a setting.
+            // Report this obstacle only while no node has claimed its directories. After that, Raftsman cannot be
+            // started to correct the setting.
             let can_start = self.reports().all(|it| it.stage == Stage::Ready);
             return report.shortened_retention(&self.image).filter(|_| can_start);
         };
@@ -198,7 +204,7 @@ impl Barrier {
             _ if !unclaimed.is_empty() => Decision::Wait(format!("the directories of node {unclaimed} to be marked")),
             (Direction::FromKafka, _) if is_own => Decision::Commit,
             (Direction::FromKafka, _) => Decision::Wait(format!("controller {} to form the cluster", self.node_id)),
-            // The others need this controller's metadata until they have stored it.
+            // This controller finishes last, because the other nodes need its metadata until they have stored it.
             (Direction::ToKafka, _) => match listed(unfinished.chain(self.optional_nodes.keys().copied()), MAX_NAMED) {
                 unfinished if is_own && !unfinished.is_empty() => {
                     Decision::Wait(format!("node {unfinished} to store Kafka's metadata"))

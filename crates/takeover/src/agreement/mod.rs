@@ -1,16 +1,17 @@
 //! The barrier at which all nodes of a cluster agree on a migration or a rollback.
 //!
-//! Every node locks its directories and repeats a [`Report`] to every voter. The voter with the
-//! longest metadata log decides, because it has everything that was committed. It waits for all voters
-//! and for all brokers with replicas, which also proves that none of them runs on the old side. Then:
+//! Every node locks its directories and repeatedly sends a [`Report`] to every voter. The voter with the longest
+//! metadata log decides, because it has everything that was committed. It waits for all voters and for all brokers with
+//! replicas. Their reports also prove that none of them still runs the previous software: Kafka in a migration, or
+//! Raftsman in a rollback. Then:
 //!
-//! 1. Every node *claims* its directories: it marks them, so that the old side fails to start.
-//! 2. When all have, no log can change any more, and the voter converts its metadata. In a
-//!    migration it stores the result as the first snapshot, and the others join its cluster. In a
-//!    rollback each node stores the result, the deciding voter last.
+//! 1. Every node *claims* its directories: it marks them, so that the previous software fails to start.
+//! 2. When all nodes have done so, no log can change any more, and the deciding voter converts its metadata. In a
+//!    migration, it stores the result as the first snapshot, and the other nodes join its cluster. In a rollback,
+//!    each node stores the result, and the deciding voter does so last.
 //!
-//! The mark is the only state. After a kill the nodes begin again with their reports, and since claimed
-//! logs are frozen, the same voter decides the same.
+//! The mark is the only persistent state. If nodes are killed, they start over by sending their reports. Claimed logs
+//! cannot change, so the same voter makes the same decision again.
 
 mod barrier;
 mod report;

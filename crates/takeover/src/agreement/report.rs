@@ -16,9 +16,9 @@ pub enum Direction {
 pub enum Stage {
     /// The node has locked its directories and changed nothing.
     Ready,
-    /// The old side fails to start on the directories.
+    /// The node has marked its directories, so that the previous software fails to start on them.
     Claimed,
-    /// On the way back: the directories are Kafka's.
+    /// In a rollback, the node has converted its directories for Kafka.
     Done,
 }
 
@@ -44,7 +44,7 @@ pub struct Report {
     pub cluster_id: String,
     pub direction: Direction,
     pub stage: Stage,
-    /// Whether `position` is one in Raftsman's metadata log, and not in Kafka's.
+    /// Whether `position` refers to Raftsman's metadata log rather than Kafka's.
     pub has_raftsman_log: bool,
     pub position: Position,
     /// `takeover.without`.
@@ -52,16 +52,16 @@ pub struct Report {
     /// Set by a controller that has claimed its directories from Kafka.
     pub member: Option<FirstMember>,
     pub has_authorizer: bool,
-    /// The value in the node's file.
+    /// The value of `min.insync.replicas` in the node's properties file.
     pub min_insync_replicas: Option<i32>,
-    /// The defaults of `retention.ms` in the file of a broker.
+    /// The settings in a broker's properties file that provide the default for `retention.ms`.
     pub retention_settings: StaticSettings,
     /// Replicas that are ahead of the node's own copy of Kafka's metadata.
     pub newer_replicas: Vec<ReplicaEpoch>,
 }
 
 impl Report {
-    /// The obstacle, if this metadata has not reached some of the node's replicas.
+    /// Returns an obstacle if some of the node's replicas are newer than the metadata in `kafka`.
     pub fn replicas_ahead_of(&self, kafka: &KafkaMetadata) -> Option<String> {
         let ahead = self.newer_replicas.iter().filter(|replica| !kafka.has_reached(replica.at, replica.epoch));
         let named = ahead.map(|ReplicaEpoch { at, epoch }| match kafka.topics.get(&at.topic_id) {
@@ -80,8 +80,9 @@ impl Report {
         })
     }
 
-    /// The obstacle, if Kafka would delete records that this broker keeps. A rollback converts a dynamic
-    /// retention to milliseconds, and it then overrides every less specific value.
+    /// Returns an obstacle if Kafka would delete records that this broker keeps. That can happen because a rollback
+    /// converts a dynamic retention setting to milliseconds, and the converted setting then overrides every less
+    /// specific value.
     pub(super) fn shortened_retention(&self, image: &MetadataImage) -> Option<String> {
         let conflict = image.retention_conflict(Some(self.node_id), &self.retention_settings);
         conflict.filter(RetentionConflict::finer_applies).map(|conflict| {

@@ -24,7 +24,8 @@ impl Import {
                     ));
                 }
                 Some(acl) => self.add(MetadataRecord::CreateAcl { id: record.id, acl: Arc::new(acl) }),
-                // Even without an ALLOW a resource may be open: `allow.everyone.if.no.acl.found`.
+                // An unknown ACL must not be dropped, even if it only allows access. With
+                // `allow.everyone.if.no.acl.found`, a resource without ACLs is accessible to everyone.
                 None => self.reject(format!(
                     "an ACL of {} for {} has an unknown resource type or operation: remove it with kafka-acls",
                     record.principal, record.resource_name

@@ -19,22 +19,24 @@ pub(crate) use settings::{RETIRED_IN_KAFKA_4, is_protective};
 use crate::Findings;
 use crate::kraft::{KafkaMetadata, level};
 
-/// The states of a migration from ZooKeeper in which that still has a part.
+/// The states of a migration from ZooKeeper in which ZooKeeper is still in use.
 const MIGRATING: [i8; 2] = [1, 2];
 
-/// What Kafka's metadata log does not have.
+/// The inputs of an import that are not in Kafka's metadata log.
 #[derive(Debug, Clone, Copy)]
 pub struct ImportOptions<'a> {
     pub cluster_id: &'a str,
     pub token_key: Option<&'a TokenKey>,
-    /// Nodes that are given up. Partitions wait for them only if no other replica was in sync.
+    /// The nodes that are excluded from the migration (`takeover.without`). A partition waits for such a node only if
+    /// no other replica was in sync.
     pub without: &'a BTreeSet<BrokerId>,
 }
 
 /// The image must not be used if the findings have an obstacle.
 pub fn import(kafka: &KafkaMetadata, options: ImportOptions<'_>) -> (MetadataImage, Findings) {
     let mut import = Import::default();
-    // Epochs of brokers are versions here and offsets in Kafka. They have to keep rising.
+    // Broker epochs are image versions in Raftsman, and metadata log offsets in Kafka. They must keep increasing, so
+    // the first version is above all of Kafka's offsets and broker epochs.
     let epochs = kafka.brokers.values().map(|broker| broker.broker_epoch);
     let version = epochs.fold(kafka.position.end_offset, i64::max).unsigned_abs() + 1;
     import.add(MetadataRecord::FormCluster { cluster_id: options.cluster_id.into() });
@@ -103,7 +105,8 @@ impl Import {
         }
     }
 
-    /// Levels stay as they are, so that nothing is written that this Kafka could not take back.
+    /// Imports the feature levels unchanged, so that Raftsman writes nothing that this Kafka release could not read
+    /// after a rollback.
     fn add_features(&mut self, kafka: &KafkaMetadata) {
         const OWN: [&str; 3] =
             [features::METADATA_VERSION, features::KRAFT_VERSION, features::RAFTSMAN_METADATA_VERSION];
@@ -121,7 +124,7 @@ impl Import {
     }
 }
 
-/// The broker can only come back as Raftsman, so it has our features.
+/// Converts a broker's registration. The broker can only return as a Raftsman node, so it gets Raftsman's features.
 fn registration(broker: &RegisterBrokerRecord) -> BrokerRegistration {
     let listeners = broker.end_points.iter().map(|endpoint| Listener {
         name: endpoint.name.as_str().into(),

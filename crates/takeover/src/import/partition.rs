@@ -4,11 +4,12 @@ use raftsman_metadata::{Durability, PartitionImage, RecoveryState};
 use raftsman_protocol::messages::cluster_metadata_records::PartitionRecord;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, PartitionEpoch, Uuid};
 
-/// Directory ids below this are states and not directories (KIP-858).
+/// Directory ids below this value are reserved for states, such as a lost directory, and identify no directory
+/// (KIP-858).
 const RESERVED_DIRECTORIES: u128 = 100;
 
-/// All brokers are down, so there is no leader, and whoever was in sync is eligible. Brokers leave
-/// that list when they register and may have lost records.
+/// Converts a partition. All brokers are down, so the partition has no leader, and the in-sync replicas become eligible
+/// leader replicas (ELR). When a broker registers, it is removed from the ELR if it may have lost records.
 pub(super) fn convert(record: &PartitionRecord, without: &BTreeSet<BrokerId>) -> PartitionImage {
     let ids = |list: &[i32]| list.iter().copied().map(BrokerId).collect::<Vec<_>>();
     let mut directories = record.directories.clone();

@@ -1,4 +1,4 @@
-//! Dynamic settings. Unknown ones are kept, so that Kafka gets them back.
+//! Imports dynamic settings. Unknown settings are kept, so that a rollback restores them for Kafka.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,11 @@ use crate::findings::MAX_NAMED;
 use crate::kraft::{KafkaMetadata, level};
 use crate::topic_defaults::is_ignored_by_kafka;
 
-/// Kafka 3 allows smaller values. Nothing is lost with the defaults.
+/// Settings for which Kafka 3 allows smaller values than Raftsman. An invalid value is dropped, because using the
+/// default loses no data.
 const SIZES: [&str; 2] = [topic::SEGMENT_BYTES.name(), topic::SEGMENT_INDEX_BYTES.name()];
 
-/// The end of a setting's name, for topics and for brokers. It would take effect again here.
+/// The common suffix of a topic setting and a broker setting that Kafka 4 ignores. Raftsman would apply them again.
 pub(crate) const RETIRED_IN_KAFKA_4: &str = "message.timestamp.difference.max.ms";
 
 /// The topic of the schema registry.
@@ -32,7 +33,7 @@ enum Fate {
     Rejected,
 }
 
-/// Whether a broker's setting decides who may connect.
+/// Whether a broker setting is security-related, which means that it controls who may connect.
 pub(crate) fn is_protective(key: &str) -> bool {
     let words = ["ssl", "sasl", "listeners", "security", "principal"];
     key.split('.').any(|word| words.contains(&word))
@@ -78,7 +79,8 @@ impl Import {
         }
     }
 
-    /// Confluent's brokers may ask a registry that keeps its schemas elsewhere.
+    /// Rejects the migration if topics use schema validation but the cluster has no usable `_schemas` topic. That can
+    /// happen because Confluent's brokers may use a registry that stores its schemas elsewhere.
     pub(super) fn check_schema_validation(&mut self) {
         let image = &self.image;
         let validating =
@@ -86,7 +88,7 @@ impl Import {
         if validating.is_empty() {
             return;
         }
-        // The nodes' files may differ, so a default in them does not count.
+        // Ignore the defaults in `server.properties`, because they may differ between nodes.
         let settings = image.topic_config(SCHEMAS_TOPIC, None, &StaticSettings::new());
         let turn_off = "turn it off under Kafka, and on again when the schemas are here";
         let (fault, remedy) = match image.topic_by_name(SCHEMAS_TOPIC).map(|topic| topic.partitions.len()) {
@@ -101,7 +103,8 @@ impl Import {
     }
 }
 
-/// The texts never have a value that may be a password.
+/// Returns what happens to a setting and why, or `None` if the setting works unchanged. The reason never includes a
+/// value that may be a password.
 fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
     let (known, checked) = match resource.resource_type {
         ConfigResourceType::Topic => (TopicConfig::key(key), TopicConfig::validate(key, value)),
@@ -122,7 +125,8 @@ fn fate(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, Stri
     }
 }
 
-/// `check_node` makes sure that the file has the protective settings that are left out.
+/// Like `fate`, for a broker setting. If a security-related setting is dropped here, `check_node` ensures that
+/// `server.properties` has it.
 fn fate_on_broker(resource: &ConfigResource, key: &str, value: &str) -> Option<(Fate, String)> {
     let scope = if resource.name.is_empty() { BrokerConfigScope::Cluster } else { BrokerConfigScope::Broker };
     let deletes = TopicConfig::defaulted_by(key).is_some() && (key.contains("retention") || key.contains("clean"));

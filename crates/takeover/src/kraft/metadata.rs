@@ -8,7 +8,7 @@ use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartiti
 use super::{KafkaRecord, Position};
 
 const NO_LEADER_CHANGE: i32 = -2;
-/// The values of `fenced` in a change of a registration.
+/// The values of the field `fenced` in a record that changes a broker's registration.
 const FENCE: i8 = 1;
 const UNFENCE: i8 = -1;
 
@@ -30,7 +30,7 @@ pub struct KafkaTopic {
 /// Type and name of each part of a quota's entity, ordered by type.
 type QuotaParts = Vec<(Str, Option<Str>)>;
 
-/// What Kafka's metadata log adds up to, in Kafka's terms.
+/// The state that results from replaying Kafka's metadata log, in Kafka's own types.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct KafkaMetadata {
     pub position: Position,
@@ -40,7 +40,7 @@ pub struct KafkaMetadata {
     pub zk_migration_state: i8,
     pub features: BTreeMap<Str, i16>,
     pub brokers: BTreeMap<BrokerId, RegisterBrokerRecord>,
-    /// Since Kafka 3.7.
+    /// The registered controllers. Controllers register only since Kafka 3.7.
     pub controllers: BTreeMap<BrokerId, RegisterControllerRecord>,
     pub topics: BTreeMap<TopicId, KafkaTopic>,
     /// Topics that were deleted after the snapshot. Their directories may still exist.
@@ -145,8 +145,8 @@ impl KafkaMetadata {
         Ok(())
     }
 
-    /// Every change raises the partition epoch. One that names a leader, even the same one or none,
-    /// raises the leader epoch.
+    /// Applies a change to a partition. Every change bumps the partition epoch. A change that sets the leader also
+    /// bumps the leader epoch, even if it sets the same leader or no leader.
     fn change_partition(&mut self, change: PartitionChangeRecord) -> Result<(), String> {
         let (topic, index) = (self.topic(change.topic_id)?, change.partition_id);
         let Some(partition) = topic.partitions.get_mut(&index) else {
@@ -177,7 +177,8 @@ impl KafkaMetadata {
         Ok(())
     }
 
-    /// An empty name means all topics. Kafka treats it as a change of each partition that has any.
+    /// Clears the eligible leader replicas of the topic `name`, or of all topics if `name` is empty. As in Kafka, this
+    /// bumps the partition epoch of each partition that had such replicas.
     fn clear_eligible_replicas(&mut self, name: &Str) {
         let topics = self.topics.values_mut().filter(|topic| name.is_empty() || topic.name == *name);
         for partition in topics.flat_map(|topic| topic.partitions.values_mut()) {

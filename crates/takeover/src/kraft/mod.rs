@@ -1,7 +1,7 @@
 //! Kafka's metadata log, the directory `__cluster_metadata-0` (KIP-595, KIP-630, KIP-631).
 //!
-//! Reading order: `record` (one record), `metadata` (what records add up to), `reader` (snapshots
-//! and segments), `writer` (a snapshot).
+//! Reading order: `record` (one record), `metadata` (the result of replaying records), `reader` (snapshots and
+//! segments), `writer` (a snapshot).
 
 mod metadata;
 mod position;

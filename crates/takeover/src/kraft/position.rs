@@ -2,7 +2,8 @@ use std::fmt;
 
 const SNAPSHOT_SUFFIX: &str = ".checkpoint";
 
-/// The end of a metadata log. Of two logs, the greater has all that was committed in either.
+/// The end of a metadata log. Of two logs, the one with the greater position has everything that was committed in
+/// either.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     /// The epoch or term of the last entry.

@@ -14,9 +14,10 @@ use raftsman_types::{BrokerId, DirectoryId};
 use super::record::decode;
 use super::{KafkaMetadata, KafkaRecord, Position, Voter};
 
-/// How far the offset of a batch behind corruption may be ahead for it to count as one.
+/// After an invalid batch, the reader searches the rest of the file for a valid batch. Bytes are considered a possible
+/// batch only if their base offset is less than this far ahead of the expected offset.
 const OFFSETS_BEHIND_CORRUPTION: i64 = 1 << 24;
-/// How many such batches are checked. Each check may read the rest of the file.
+/// The maximum number of possible batches that this search checks. Each check may read the rest of the file.
 const CHECKS_BEHIND_CORRUPTION: usize = 16;
 
 /// Why a file cannot be read. The caller adds its name.
@@ -31,24 +32,24 @@ pub struct ReadError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SegmentEnd {
     Whole,
-    /// It is the last one, and Kafka may have been writing to it.
+    /// The segment is the last one, and Kafka may have been writing to it, so its last batch may be incomplete.
     MayBeTorn,
 }
 
-/// Adds up a snapshot, if there is one, and then the segments in their order.
+/// Replays a snapshot, if there is one, and then the segments in order.
 #[derive(Debug, Default)]
 pub struct LogReader {
     metadata: KafkaMetadata,
     /// The records of an open transaction.
     transaction: Option<Vec<KafkaRecord>>,
     snapshot: Position,
-    /// The snapshot came from the leader, and Kafka had not deleted its own log yet.
+    /// Whether the segments are obsolete: the snapshot came from the leader, and Kafka had not deleted its own log yet.
     is_log_replaced: bool,
 }
 
 impl LogReader {
-    /// Reads the snapshot that ends at `position`. Of one at offset 0 only the quorum counts: Kafka
-    /// copies the rest of what `kafka-storage format` wrote into the log.
+    /// Reads the snapshot that ends at `position`. From a snapshot at offset 0, only the quorum's control records are
+    /// applied. `kafka-storage format` wrote that snapshot, and Kafka copies its other records into the log.
     ///
     /// # Errors
     /// The file is corrupt, truncated or too new.
@@ -76,7 +77,8 @@ impl LogReader {
         Ok(())
     }
 
-    /// Reads a segment, without what the snapshot has. Returns the bytes of a torn end.
+    /// Reads a segment, and skips the batches that the snapshot covers. Returns the size in bytes of a torn write at
+    /// the segment's end, or 0 if there is none.
     ///
     /// # Errors
     /// The file is corrupt, truncated or too new, or records before it are missing.
@@ -190,7 +192,7 @@ fn check_offset(batch: &RecordBatch, expected: i64) -> Result<(), String> {
     }
 }
 
-/// Whether a whole batch follows an invalid one. Then that is corruption, and not the end of a write.
+/// Whether a valid batch follows an invalid one. If so, the file is corrupt, and does not just end with a torn write.
 fn has_later_batch(rest: &Bytes, next_offset: i64) -> bool {
     let is_near = |header: BatchHeader| {
         header.base_offset.checked_sub(next_offset).is_some_and(|ahead| (1..OFFSETS_BEHIND_CORRUPTION).contains(&ahead))

@@ -5,7 +5,8 @@ use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Message, Reader, Writer};
 
 const FRAME_VERSION: u32 = 1;
-/// Only its type is needed, because Kafka's controllers register again at each start.
+/// The type of the record that unregisters a controller. The record's content is ignored, because Kafka's controllers
+/// register again at each start.
 const UNREGISTER_CONTROLLER: u32 = 29;
 const NEWER: &str = "a Kafka after 4.4 has written it, or another product";
 

@@ -11,8 +11,8 @@ use super::{KafkaRecord, Voter};
 /// A batch is closed at this size. Kafka reads batches of up to 8 MiB.
 const BATCH_BYTES: usize = 256 << 10;
 
-/// The file of a snapshot in this epoch. Each record comes with its version. With `voters` the quorum
-/// is a dynamic one (KIP-853).
+/// Returns the contents of a snapshot file for this epoch. Each record is paired with the version to encode it in. If
+/// `voters` is not empty, the snapshot describes a dynamic quorum (KIP-853).
 ///
 /// # Errors
 /// A record has a field that its version lacks.
