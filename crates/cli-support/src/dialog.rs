@@ -55,12 +55,13 @@ impl Format {
         table_lines(titles, rows).iter().for_each(|line| say!("{line}"));
     }
 
-    /// Whether a person reads the tables. Scripts rely on their columns and order, so only a terminal gets more.
+    /// Whether tables are printed to a terminal. Scripts rely on the columns and their order, so additional output is
+    /// shown only on a terminal.
     pub fn is_for_terminal(self) -> bool {
         !self.json && stdout().is_terminal()
     }
 
-    /// JSON leaves some characters unescaped that control a terminal.
+    /// Formats a value as one line of JSON. Also escapes the terminal control characters that JSON leaves unescaped.
     pub fn json_line(value: &Value) -> String {
         let mut line = String::new();
         for character in value.to_string().chars() {

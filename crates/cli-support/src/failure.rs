@@ -66,7 +66,8 @@ fn with_remedy(error: &ClientError) -> String {
     }
 }
 
-/// A topic's setting that is named like this in brokers' files, or nearly so.
+/// The topic setting that the user probably meant: the one whose default comes from the broker setting `name`, or else
+/// one with a similar name.
 fn similar_topic_setting(name: &str) -> Option<&'static str> {
     let of_brokers = [name.to_owned(), format!("log.{name}")];
     let meant = of_brokers.iter().find_map(|name| TopicConfig::defaulted_by(name)).map(|key| key.name);

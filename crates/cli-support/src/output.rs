@@ -34,7 +34,7 @@ pub fn complain_line(text: fmt::Arguments<'_>) {
     let _ = writeln!(stderr().lock(), "{text}");
 }
 
-/// The result of writing, where a reader that went away is no error.
+/// Returns the result of a write, but treats a closed pipe as success.
 pub fn unless_closed(written: io::Result<()>) -> io::Result<()> {
     written.or_else(|error| if error.kind() == ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
 }

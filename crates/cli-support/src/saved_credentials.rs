@@ -29,8 +29,8 @@ use crate::private_file::write_private;
 pub const CREDENTIALS_FILE: &str = "raftsman.login.file";
 /// Until this long before the token expires, commands do not contact the provider.
 const RENEWAL_MARGIN_MS: i64 = 30_000;
-/// How long a valid token waits for its renewal. Shorter than a connection's timeout, whose message names only the
-/// broker.
+/// How long a command waits for a renewal before it uses the old token, if that token is still valid. This is shorter
+/// than the connection timeout, whose error message would name only the broker and not the provider.
 const SLOW_RENEWAL: Duration = Duration::from_secs(2);
 const LOCK_RETRY: Duration = Duration::from_millis(20);
 
@@ -56,7 +56,7 @@ pub struct ProviderOptions {
     pub scope: Option<String>,
     pub audience: Option<String>,
     pub ca_file: Option<PathBuf>,
-    /// A URL or `none`. By default, that of `HTTPS_PROXY`.
+    /// The URL of the proxy, or `none`. The default is the value of `HTTPS_PROXY`.
     pub proxy: Option<String>,
 }
 
@@ -148,7 +148,7 @@ impl ProviderOptions {
         let (provider, discovery) = self.discover().await?;
         let (endpoint, scopes) = (discovery.endpoint("token_endpoint")?, self.given_scopes());
         let mut form = vec![("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", &self.client_id)];
-        // Entra needs the scopes again. Others reject them if they have granted only some.
+        // Entra requires the scopes in a refresh request. Other providers reject them if they granted only some.
         form.extend(scopes.as_deref().map(|scopes| ("scope", scopes)));
         let rotation = ROTATION.lock().await;
         let mut response = provider.post(endpoint, None, &form).await;
@@ -204,7 +204,7 @@ impl CredentialsFile {
         write_private(&self.0, &text.map_err(Failure::system("cannot save the login"))?)
     }
 
-    /// The lock has a file of its own, because writing replaces the other one.
+    /// Locks a separate lock file, because writing the credentials replaces the credentials file.
     pub async fn lock(&self) -> Result<File, Failure> {
         let path = self.0.with_extension("lock");
         let failed = Failure::system(format!("cannot lock {}", path.display()));
@@ -240,7 +240,7 @@ impl CredentialsFile {
         if now_ms() < old.renew_at_ms {
             return Ok(old.access_token.into());
         }
-        // In a task of its own, a renewal is saved even if nobody waits for it.
+        // The renewal runs in its own task, so that the new tokens are saved even if the caller stops waiting.
         let file = self.clone();
         let mut renewal = tokio::spawn(boxed(async move { file.renewed_token().await }));
         if let Ok(renewed) = timeout(SLOW_RENEWAL, &mut renewal).await {

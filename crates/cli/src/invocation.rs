@@ -74,9 +74,8 @@ const MISSING: &[(&str, &str)] = &[
     ),
 ];
 
-/// Flags of single tools that are spelled another way than in the others: tool, flag, what it
-/// stands for. What stands for a flag with an empty value keeps its place among that flag's other
-/// values.
+/// Flags that one tool spells differently from the other tools, as (tool, flag, replacement). A replacement that ends
+/// with `=` is a flag with an empty value, which keeps its position among that flag's other values.
 const REWRITTEN: &[(&str, &str, &str)] = &[
     ("kafka-get-offsets", "--broker-list", "--bootstrap-server"),
     ("kafka-configs", "--entity-default", "--entity-name="),
@@ -190,12 +189,12 @@ pub fn of_class(arguments: &[OsString]) -> Result<Vec<OsString>, Failure> {
     Ok(["raftsman", tool].map(OsString::from).into_iter().chain(rest.cloned()).collect())
 }
 
-/// Prints what is wrong with a command line, or the help that was asked for. Kafka's tools end with
-/// 1 where others end with 2.
+/// Prints what is wrong with a command line, or the requested help. For a usage error, Kafka's tools exit with 1, and
+/// the other commands exit with 2.
 pub fn reject(error: &clap::Error, words: &[OsString]) -> ExitCode {
     let name = words.get(1).map(|word| tool_name(word)).unwrap_or_default();
     if let "zookeeper-server-start" | "zookeeper-server-stop" = name.as_str() {
-        // Scripts that start ZooKeeper first go on with Kafka.
+        // Succeed, so that a script that starts ZooKeeper first continues and starts Kafka.
         complain!(
             "There is no ZooKeeper any more, neither in Kafka 4 nor here: the nodes keep the metadata themselves."
         );

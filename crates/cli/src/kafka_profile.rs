@@ -1,4 +1,5 @@
-//! `--profile` for Kafka's tools. As a flag of theirs, it would make abbreviations such as `--pro` ambiguous.
+//! `--profile` for Kafka's tools. It is not defined as a regular flag of those tools, because it would make
+//! abbreviations such as `--pro` ambiguous.
 
 use std::ffi::OsString;
 

@@ -88,7 +88,7 @@ pub async fn plan(
     Ok((client.plan_at(partitions, OffsetAt::Time(time)).await?, None))
 }
 
-/// A number is a Unix time only if it is far from being an offset.
+/// Interprets a number as a Unix time, but only if it is a plausible time and far above the highest end offset.
 fn as_time(number: i64, highest_end: i64, now_ms: i64) -> Option<i64> {
     let is_plausible = |time: &i64| (EARLIEST_UNIX_TIME_MS..now_ms + MAX_AHEAD_MS).contains(time);
     unix_time_ms(&number.to_string()).filter(is_plausible).filter(|_| number / 10 > highest_end)

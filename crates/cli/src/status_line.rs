@@ -27,7 +27,7 @@ impl StatusLine {
         }
     }
 
-    /// Leaves the line that is rewritten.
+    /// Ends the status line on a terminal, so that further output starts on a new line.
     pub fn end(&self) {
         if stdout().is_terminal() {
             say!("");

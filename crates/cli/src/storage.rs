@@ -1,5 +1,5 @@
-//! `raftsman kafka-storage`: what is left of kafka-storage.sh where nodes format their directories
-//! themselves.
+//! `raftsman kafka-storage`: the parts of kafka-storage.sh that are still needed, given that nodes format their
+//! directories automatically.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

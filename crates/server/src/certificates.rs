@@ -74,7 +74,8 @@ impl Certificates {
         let settings = tls_settings(&config.settings, &config.listeners, name, &BTreeMap::new())?;
         let tls = ClientTls::new(&format!("connections to listener {name}"), settings.clone());
         let tls = Arc::new(tls.map_err(|why| rejected(name, why))?);
-        // Only the other nodes' settings decide whether they request this certificate. They are probably the same.
+        // Only the other nodes' settings decide whether they request this certificate. This node's own settings are
+        // used as an estimate, because the nodes probably have the same settings.
         let peers = if settings.client_auth() == ClientAuth::None { Peers::Optional } else { Peers::Nodes };
         let side = Side::Client(tls.clone());
         self.uses.push(TlsUsage { listener: name.to_owned(), settings, side, peers, rejection: None });
@@ -100,7 +101,7 @@ impl Certificates {
         served.collect()
     }
 
-    /// The certificates in use that are not valid, or not for long.
+    /// Returns conditions for the certificates in use that are invalid or will expire soon.
     pub fn conditions(&self, node: i32) -> Vec<Condition> {
         let uses = self.uses.iter().map(|used| {
             let path = match &used.side {

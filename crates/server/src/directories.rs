@@ -174,7 +174,7 @@ impl Directories {
     ) -> Result<Directories, DirectoriesError> {
         let mut spellings = BTreeMap::new();
         Directories::collect(log_dirs, metadata_log_dir, node_id, &mut |directories, path| {
-            // At startup, the lock detects this.
+            // At startup, the directory lock detects two paths to the same directory. This check takes no lock.
             if let Some(one) = spellings.insert(links::resolve(path), path.to_owned()) {
                 return Err(LinkError::SameDirectory { one, other: path.to_owned() }.into());
             }

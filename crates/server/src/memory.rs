@@ -33,8 +33,8 @@ pub(crate) fn budgets(settings: &Settings, limit: Option<usize>) -> Result<Memor
     })
 }
 
-/// The size of each log directory's journal. The larger it is, the less often each log is written. The batches in it are
-/// also pending appends, and crash recovery replays them.
+/// The size of each log directory's journal. The larger the journal is, the less often each log is written. The batches
+/// in the journal also count as pending appends, and crash recovery replays them.
 ///
 /// # Errors
 /// The setting is out of range.

@@ -15,7 +15,7 @@ use raftsman_settings::node::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 use crate::links;
 use crate::platform::mounts;
 
-/// An empty directory that is younger was probably created for this node's first start.
+/// An empty directory that is younger than this was probably created for this node's first start.
 const MIN_MOUNT_POINT_AGE: Duration = Duration::from_secs(3600);
 const SUSPICION_DURATION: Duration = Duration::from_secs(600);
 
@@ -26,7 +26,7 @@ pub(crate) fn watch(conditions: &NodeConditions, config: &ServerConfig) {
     let listed = check_fstab(node, &directories);
     listed.iter().for_each(|condition| tracing::warn!("{}", condition.message));
     if !listed.is_empty() {
-        // The source keeps the paths alive, so that it lasts as long as the node.
+        // The closure owns a reference to the paths, so that the check stays registered as long as the node runs.
         let paths = directories.clone();
         conditions.watch_blocking("its mounts", &directories, move |_| check_fstab(node, &paths));
     }
@@ -86,7 +86,8 @@ fn unmounted<'a>(directory: &'a Path, expected: &[PathBuf], mounts: &str) -> Opt
     unmounted.find(|path| expected.iter().any(|point| point == path))
 }
 
-/// An image's data directory is old and empty too.
+/// Whether the node runs in a container. The data directory of a container image is also old and empty, so it would be
+/// mistaken for a mount point.
 fn is_container(mounts: &str) -> bool {
     entries(mounts).any(|(point, kind)| point.parent().is_none() && kind.contains("overlay"))
 }

@@ -157,7 +157,8 @@ pub(crate) fn io_threads(settings: &Settings, machine: Machine) -> Result<usize,
     Ok(given.unwrap_or(machine.cores / 2).clamp(1, node::MAX_IO_THREADS))
 }
 
-/// The threads that open each log directory's replicas. They mostly wait for the disk, and have the machine to themselves.
+/// The number of threads that open each log directory's replicas at startup. These threads mostly wait for the disk,
+/// and no other work competes with them at that time.
 ///
 /// # Errors
 /// The setting is out of range.

@@ -86,8 +86,9 @@ pub(crate) mod allocator {
         unsafe { libc::malloc_trim(0) };
     }
 
-    /// Makes freeing a large buffer return it to the kernel. By default, glibc raises both thresholds after such a
-    /// buffer, and then keeps up to 64 MiB at the end of each arena, which `malloc_trim` does not release.
+    /// Makes glibc return a large buffer to the kernel when the buffer is freed. By default, glibc raises its mmap and
+    /// trim thresholds after freeing such a buffer, and then keeps up to 64 MiB at the end of each arena, which
+    /// `malloc_trim` does not release.
     #[expect(unsafe_code, reason = "there is no safe binding of this call")]
     pub(crate) fn keep_no_large_buffers() {
         const LARGE_BYTES: libc::c_int = 2 << 20;

@@ -20,7 +20,7 @@ use crate::wiring::cleaner;
 /// The pause before settings that could not be applied are tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The components with dynamic settings, and whether each has taken them.
+/// The components that have dynamic settings, each with the result of applying those settings.
 type Outcomes = [(&'static str, Result<(), String>); 2];
 
 /// Applies each change until the broker stops. `started` are the settings that the node was started with.
@@ -34,7 +34,8 @@ pub(crate) async fn follow(broker: &BrokerHandle, started: &Settings) {
         let is_new = altered != applied;
         if is_new || retry_at.is_some_and(|at| at <= Instant::now()) {
             let changes = altered.iter().flatten().map(|(key, value)| (&**key, &**value));
-            // An earlier release accepted settings that promise unsupported protection.
+            // An earlier release accepted settings for protections that are not supported, so the metadata may have
+            // them.
             for (key, value) in changes.clone().filter(|_| is_new) {
                 if let Some(MissingProtection { consequence, .. }) = MissingProtection::promised_by(key, value) {
                     tracing::error!("{key} is set and protects nothing: {consequence}; delete it with kafka-configs");

@@ -1,5 +1,5 @@
-//! Chooses the cluster for `health` and `balance`, which scripts run on a node without an address. Release 0.2.0 then
-//! used the local node and 0.3.0 uses `KAFKA_BOOTSTRAP_SERVERS`, so a script may mean either.
+//! Chooses the cluster for `health` and `balance`, which scripts run on a node without giving an address. In that case,
+//! release 0.2.0 used the local node and 0.3.0 uses `KAFKA_BOOTSTRAP_SERVERS`, so a script may mean either cluster.
 
 use std::time::Duration;
 
@@ -19,11 +19,11 @@ pub struct Candidates {
     pub chosen: ConnectionArguments,
     /// The local node, if `chosen` comes from the environment and is not known to be the same cluster.
     pub local: Option<ConnectionArguments>,
-    /// Why the local server could not be asked, if it is not known to be a broker of `chosen` either.
+    /// Why the local server could not be queried. Set only if that server is not known to be a broker of `chosen`.
     pub foreign: Option<String>,
 }
 
-/// What an address leads to.
+/// The result of probing an address.
 #[derive(Debug, PartialEq, Eq)]
 enum Probe {
     Cluster(String),
@@ -43,7 +43,8 @@ enum LocalNode {
 }
 
 impl ClusterArguments {
-    /// Chooses the cluster as [`resolve`](Self::resolve) does. If the variable names it, also looks for a local node.
+    /// Chooses the cluster as [`resolve`](Self::resolve) does. If the address comes from `KAFKA_BOOTSTRAP_SERVERS`,
+    /// also looks for a local node.
     pub fn resolve_on_node(&self) -> Result<Candidates, Failure> {
         let Target { connection: chosen, origin, .. } = self.resolve()?;
         let local = ConnectionArguments { bootstrap_server: Some(DEFAULT_SERVER.to_owned()), ..chosen.clone() };
@@ -104,7 +105,8 @@ fn find_local_node(connection: &ConnectionArguments) -> Result<LocalNode, Failur
     })
 }
 
-/// `others` are the variable's servers except the local one. `is_listed` tells whether it names that one too.
+/// `others` are the probes of the servers in `KAFKA_BOOTSTRAP_SERVERS`, except the local server. `is_listed` says
+/// whether the variable also lists the local server.
 fn compare(local: Probe, others: &[Probe], is_listed: bool) -> LocalNode {
     let differs = others.iter().any(|other| matches!(other, Probe::Cluster(_)) && *other != local);
     match local {

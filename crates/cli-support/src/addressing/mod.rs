@@ -66,7 +66,8 @@ impl ClusterArguments {
         Ok(self.profile.is_none() && self.resolve_in(&|_| None)?.origin == Origin::File)
     }
 
-    /// The credentials of a profile go to another address only if flags name both.
+    /// A profile's credentials are sent to an address other than the profile's own only if both the profile and the
+    /// address are given as flags.
     fn resolve_in(&self, variables: Variables<'_>) -> Result<Target, Failure> {
         let profiles = Profiles::locate(variables);
         let mut connection = self.connection.clone();
@@ -96,7 +97,7 @@ impl ClusterArguments {
 }
 
 impl Target {
-    /// The properties of the Kafka client, with single ones over them.
+    /// The properties of the Kafka client. The individual properties in `single` override those of the file.
     pub fn properties(&self, single: &[(String, String)]) -> Result<ClientProperties, Failure> {
         let properties = ClientProperties::read(self.connection.command_config.as_deref(), single)?;
         properties.ignore_registry_keys();

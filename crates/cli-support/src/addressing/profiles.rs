@@ -89,7 +89,7 @@ struct Create {
 }
 
 impl Create {
-    /// Those of `-X` and of `--user`.
+    /// The properties that the flags `-X` and `--user` specify.
     fn properties(&self) -> Result<Vec<(String, String)>, Failure> {
         let mut flags = self.command_property.clone();
         let Some((user, path)) = self.user.as_ref().zip(self.password_file.as_ref()) else { return Ok(flags) };
@@ -113,7 +113,8 @@ impl Create {
     }
 }
 
-/// Keeps the credentials of a copied file out of the profile of another user. `flags` were given for that user.
+/// Removes the credentials that were copied from a file, so that they do not end up in a profile for a different user.
+/// `flags` are the properties that were given for that user.
 fn remove_other_credentials(values: &mut BTreeMap<String, String>, flags: &[(String, String)]) {
     // The keys can have a prefix, as in the file of a Connect worker.
     let parts = [
@@ -201,8 +202,8 @@ impl Profiles {
         self.selected_by_variable.clone().map_or_else(|| self.saved_selection(), |name| Ok(Some(name)))
     }
 
-    /// Takes from a profile what the flags have left open. An absolute path names a properties file directly, for
-    /// containers without a home directory.
+    /// Fills in the address and the properties file from a profile, unless flags have set them. If `name` is an
+    /// absolute path, it names a properties file directly, which is useful in containers without a home directory.
     pub fn apply(&self, name: &str, connection: &mut ConnectionArguments) -> Result<(), Failure> {
         let path = if Path::new(name).is_absolute() { name.into() } else { self.existing(name)? };
         if !connection.has_address() {
@@ -265,7 +266,7 @@ impl Profiles {
         if !values.contains_key(SERVERS) {
             return Err(Failure::Usage("a profile needs an address: add --bootstrap-server HOST:PORT".to_owned()));
         }
-        // A profile is used from any directory.
+        // Make paths absolute, because a profile can be used from any working directory.
         for (_, value) in values.iter_mut().filter(|(key, _)| key.ends_with(".location")) {
             if let Some(absolute) = std::path::absolute(value.trim()).ok().filter(|path| path.exists()) {
                 *value = absolute.display().to_string();
@@ -299,7 +300,8 @@ impl Profiles {
         Ok(())
     }
 
-    /// Appends the properties that have another value so far. Unlike rewriting the file, this keeps its comments.
+    /// Appends the properties whose values differ from those in the profile. Appending preserves the file's comments,
+    /// which rewriting the file would lose.
     pub fn amend(&self, name: &str, properties: &[(&str, &str)]) -> Result<(), Failure> {
         let path = self.existing(name)?;
         let present = read_values(Some(&path), &[])?;

@@ -17,7 +17,7 @@ impl ClientProperties {
     /// The options of a producer and of its client.
     ///
     /// # Errors
-    /// A value is not allowed, or needs a class of Java.
+    /// A value is invalid, or requires a Java class.
     pub fn producer_options(&self, client_id: &str) -> Result<(ClientOptions, ProducerOptions), Failure> {
         self.reject_interceptors()?;
         let mut client = self.client_options(client_id)?;
@@ -58,7 +58,7 @@ impl ClientProperties {
     /// The options of a consumer.
     ///
     /// # Errors
-    /// A value is not allowed, or needs a class of Java.
+    /// A value is invalid, or requires a Java class.
     pub fn consumer_options(&self) -> Result<ConsumerOptions, Failure> {
         self.reject_interceptors()?;
         let defaults = ConsumerOptions::default();
@@ -83,7 +83,7 @@ impl ClientProperties {
     /// The options of a member of the group that `group.id` names.
     ///
     /// # Errors
-    /// A value is not allowed, or needs a class of Java.
+    /// A value is invalid, or requires a Java class.
     pub fn group_options(&self) -> Result<GroupOptions, Failure> {
         let defaults = GroupOptions::default();
         let mut options = GroupOptions {
@@ -120,11 +120,11 @@ impl ClientProperties {
         self.parsed("transactional.id", expected, |id| id.is_empty().then_some(())).map(drop)
     }
 
-    /// Interceptors may change records, so going on without them is not safe. Confluent's only
-    /// monitor, so they are ignored with a warning.
+    /// Rejects `interceptor.classes`. Interceptors may change records, so it is not safe to continue without them.
+    /// Confluent's monitoring interceptors change nothing, so they are ignored with a warning.
     ///
     /// # Errors
-    /// There are some.
+    /// Other interceptors are configured.
     pub fn reject_interceptors(&self) -> Result<(), Failure> {
         let classes = self.get("interceptor.classes").unwrap_or_default();
         if classes.split(',').all(|class| class.trim().starts_with("io.confluent.monitoring.")) {
@@ -168,7 +168,7 @@ fn offset_reset(text: &str) -> Option<OffsetReset> {
     }
 }
 
-/// The first assignor of a list that the client has.
+/// The first assignor in the list that our client implements.
 fn assignor(classes: &str) -> Option<Assignor> {
     classes.split(',').find_map(|class| match class_name(class) {
         "RangeAssignor" => Some(Assignor::Range),

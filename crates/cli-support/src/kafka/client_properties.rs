@@ -10,12 +10,12 @@ use super::properties::{Properties, read_values};
 use crate::failure::Failure;
 use crate::saved_credentials::{CREDENTIALS_FILE, CredentialsFile};
 
-/// How often a tool looks for added partitions and topics. Kafka's five minutes are long for a
-/// person who watches.
+/// How often a tool refreshes its metadata to find new partitions and topics. Kafka's default of five minutes is too
+/// long for interactive use.
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 
-/// The beginnings of keys that shared files have and no tool reads. Their placeholders may refer to
-/// secrets that are not on this machine.
+/// The prefixes of keys that often appear in shared properties files, but that no tool reads. Their placeholders may
+/// refer to secrets that are not on this machine.
 const UNREAD_SECRETS: [&str; 3] = ["basic.auth.", "schema.registry.", "confluent."];
 
 const PROTOCOL: &str = "security.protocol";
@@ -42,7 +42,7 @@ impl DerefMut for ClientProperties {
 }
 
 impl ClientProperties {
-    /// Reads a file, if one is named, and the flags over it.
+    /// Reads the properties file, if one is given. `flags` override the file's values.
     ///
     /// # Errors
     /// The file cannot be read, or its security settings cannot be used.
@@ -77,7 +77,8 @@ impl ClientProperties {
             .strip_prefix("SASL_")
             .filter(|_| is_oauth())
             .and_then(|rest| Some((rest, self.get(CREDENTIALS_FILE)?)));
-        // Nodes share `client_security` and must never read a person's login, so it only configures TLS for one.
+        // Nodes also use `client_security`, and must never read a user's saved tokens. With saved tokens, that function
+        // therefore configures only TLS, and the credentials are added below.
         let property = |key: &str| match saved {
             Some((transport, _)) if key == PROTOCOL => Some(transport.to_owned()),
             _ => self.get(key).map(str::to_owned),

@@ -68,11 +68,11 @@ impl ConnectionArguments {
         Ok(properties)
     }
 
-    /// The addresses for a tool that can ask controllers, too (KIP-919), and whether they are those
-    /// of controllers.
+    /// The addresses for a tool that can also connect to controllers (KIP-919), and whether the addresses belong to
+    /// controllers.
     ///
     /// # Errors
-    /// There is none, or there are both.
+    /// No address is given, or addresses of both brokers and controllers are given.
     pub fn servers(&self) -> Result<(&str, bool), Failure> {
         match (&self.bootstrap_server, &self.bootstrap_controller) {
             (Some(_), Some(_)) => {

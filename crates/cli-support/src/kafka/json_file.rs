@@ -11,7 +11,7 @@ use crate::failure::Failure;
 /// Reads a JSON file.
 ///
 /// # Errors
-/// It cannot be read, or is no JSON.
+/// The file cannot be read, or is not valid JSON.
 pub fn read_json(path: &Path) -> Result<Value, Failure> {
     let shown = path.display();
     let text = read_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
@@ -21,7 +21,7 @@ pub fn read_json(path: &Path) -> Result<Value, Failure> {
 /// Reads JSON text.
 ///
 /// # Errors
-/// It is no JSON.
+/// The text is not valid JSON.
 pub fn parse_json(text: &str) -> Result<Value, String> {
     // Word processors insert curly quotation marks.
     let hint = if text.contains(['\u{201c}', '\u{201d}']) { "; write straight quotation marks (\")" } else { "" };
@@ -34,7 +34,7 @@ pub fn field<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     fields.get(name).or_else(|| fields.iter().find(|(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, v)| v))
 }
 
-/// An integer, also as a text.
+/// Reads an integer from a JSON number or a string.
 pub fn integer(value: &Value) -> Option<i64> {
     match value {
         Value::String(text) => text.trim().parse().ok(),
@@ -61,7 +61,7 @@ pub fn topic_partition(entry: &Value) -> Result<TopicPartition, String> {
 /// Checks the `version` of a file, which may be missing.
 ///
 /// # Errors
-/// It is another than 1.
+/// The version is not 1.
 pub fn check_version(json: &Value) -> Result<(), String> {
     match field(json, "version") {
         Some(version) if integer(version) != Some(1) => Err(format!("Not supported version field value {version}")),

@@ -6,7 +6,7 @@ use raftsman_types::TopicPartition;
 use crate::failure::Failure;
 use crate::output::complain;
 
-/// The offset of each partition at some point; its end if no record is that recent.
+/// The offset of each partition at the given position, or the partition's end offset if no record is that recent.
 ///
 /// # Errors
 /// A partition does not exist, or its leader does not respond.
@@ -18,7 +18,7 @@ pub async fn log_offsets(
     Ok(with_warnings(client.plan_at(partitions, wanted).await?))
 }
 
-/// The offsets of a plan. Prints Kafka's warning for each that is not the wanted one.
+/// Returns the offsets of a plan. Prints Kafka's warning for each offset that differs from the requested one.
 pub fn with_warnings(plan: OffsetPlan) -> Offsets {
     for (at, (offset, adjustment)) in &plan {
         let (wanted, side) = match adjustment {

@@ -12,15 +12,15 @@ use crate::failure::Failure;
 
 /// The columns in the order of a file without a header.
 const COLUMNS: [&str; 4] = ["group", "topic", "partition", "offset"];
-/// Of two that fit equally well, the later one is taken.
+/// If two separators fit a file equally well, the later one in this list is used.
 const SEPARATORS: [char; 4] = ['|', ',', ';', '\t'];
 const EXPECTED: &str = "expected topic,partition,offset or group,topic,partition,offset";
 
 /// Offsets by group; the group is empty in a file that has no column for it.
 pub type OffsetPlan = BTreeMap<String, BTreeMap<TopicPartition, i64>>;
 
-/// Reads a file with offsets. `groups` are the groups that it is meant for: their names tell a
-/// column of groups from a column of topics where both could be.
+/// Reads a file with offsets. `groups` are the groups that the file is meant for. If a column could hold either groups
+/// or topics, these names decide.
 ///
 /// # Errors
 /// It cannot be read or has no offsets, or a line is wrong.
@@ -34,7 +34,7 @@ pub fn read_plan(path: &Path, groups: &[&str]) -> Result<OffsetPlan, Failure> {
 struct Row<'a> {
     number: usize,
     line: &'a str,
-    /// Without the empty ones at the end.
+    /// The cells of the line, without trailing empty cells.
     cells: Vec<String>,
 }
 
@@ -45,8 +45,8 @@ struct Layout {
     width: usize,
 }
 
-/// Reads lines of `[group,]topic,partition,offset`. Semicolons and tabs separate, too. Titles and a
-/// header may stand above, and other columns behind.
+/// Parses lines of `[group,]topic,partition,offset`. Semicolons and tabs are also accepted as separators. Title lines
+/// and a header may precede the data, and extra columns may follow the offset.
 fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     let text = text.replace("\r\n", "\n");
     let (separator, rows) = rows(&text);
@@ -74,7 +74,7 @@ fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     if plan.is_empty() { Err(format!("it has no offsets; {EXPECTED}")) } else { Ok(plan) }
 }
 
-/// Splits a text by the separator that makes three cells of the most lines.
+/// Splits the text into rows, using the separator that yields the most lines with at least three cells.
 fn rows(text: &str) -> (char, Vec<Row<'_>>) {
     let split = |separator: char| {
         let lines = text.split(['\n', '\r']).zip(1..);
@@ -86,7 +86,7 @@ fn rows(text: &str) -> (char, Vec<Row<'_>>) {
         }
         (separator, rows)
     };
-    // Spreadsheets write this for each other. Afterwards the line counts as a title.
+    // Spreadsheets may name the separator in a first line such as `sep=;`. That line is later skipped as a title.
     let told = text.get(..4).filter(|start| start.eq_ignore_ascii_case("sep=")).and_then(|_| text.chars().nth(4));
     let full_rows = |separator: &char| split(*separator).1.iter().filter(|row| row.cells.len() >= 3).count();
     split(told.or_else(|| SEPARATORS.into_iter().max_by_key(full_rows)).unwrap_or(','))
@@ -105,13 +105,14 @@ fn cells(line: &str, separator: char) -> Vec<String> {
     cells
 }
 
-/// The layout, and the rows below titles and header. A title has no number behind its first cell.
+/// Returns the layout, and the data rows that follow the titles and the header. A title is a row that has no number
+/// after its first cell.
 fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<'a>]), String> {
     let named = |row: &Row| {
         let columns = COLUMNS.map(|name| row.cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
         columns[1..].iter().all(Option::is_some).then_some(Layout { columns, width: row.cells.len() })
     };
-    // By all separators, so that offsets behind another one are not taken for a title.
+    // Split at all separators, so that a data row with a different separator is not mistaken for a title.
     let has_numbers = |row: &Row, least: usize| {
         let is_number = |cell: &&str| whole(cell.trim().trim_matches(['"', '\''])).is_some();
         row.line.split(SEPARATORS).skip(1).filter(is_number).count() >= least
@@ -145,7 +146,8 @@ fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<
     }
 }
 
-/// An integer, also as `1500.0` or `1,500`. `1.500` and `1.000` could be fractions, and are none.
+/// Parses an integer, which may be written as `1500.0` or `1,500`. `1.500` and `1.000` are rejected, because the point
+/// could be either a decimal mark or a thousands separator.
 fn whole(cell: &str) -> Option<i64> {
     let cell = [".0", ".00", ",0", ",00"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
     let groups: Vec<&str> = cell.split([',', ' ', '\u{a0}', '\u{202f}', '\'', '\u{2019}', '_']).collect();

@@ -26,7 +26,7 @@ pub struct Properties {
     pub redaction: Redaction,
 }
 
-/// Reads a file, if one is named, and the flags over it.
+/// Reads the properties file, if one is given. `flags` override the file's values.
 ///
 /// # Errors
 /// The file cannot be read.
@@ -93,7 +93,7 @@ impl Properties {
         &self.values
     }
 
-    /// Puts a flag's value, if it was given, in the place of a property.
+    /// Overrides a property with the value of a flag, if the flag was given.
     pub fn set(&mut self, key: &str, value: Option<impl ToString>) {
         self.values.extend(value.map(|value| (key.to_owned(), value.to_string())));
     }
@@ -103,7 +103,7 @@ impl Properties {
         self.values.entry(key.to_owned()).or_insert_with(|| value.to_owned());
     }
 
-    /// A value with the blanks around it, as separators need them.
+    /// The value without trimming, because a separator may consist of white space.
     pub fn raw(&self, key: &str) -> Option<&str> {
         self.asked.borrow_mut().insert(key.to_owned());
         self.values.get(key).map(String::as_str)
@@ -154,7 +154,7 @@ impl Properties {
         self.parsed(key, "true or false", |value| value.to_ascii_lowercase().parse().ok())
     }
 
-    /// A boolean as Kafka's formatter and line reader take it: whatever is not `true` is false.
+    /// Parses a boolean as Kafka's formatter and line reader do: any value other than `true` is false.
     pub fn switch(&self, key: &str, default: bool) -> bool {
         self.boolean(key).map_or_else(
             |rejection| {
@@ -197,8 +197,8 @@ impl Properties {
         named.into_iter().map(with_tip).chain(hidden).collect()
     }
 
-    /// Names the unused keys in one line. Kafka's tools accept them, so they are no error. `of` is
-    /// what they were given to, such as "the formatter".
+    /// Warns of the unused keys in one line. They are not an error, because Kafka's tools accept them. `of` names the
+    /// component that the properties were given to, such as "the formatter".
     pub fn warn_of_unused(&self, of: &str) {
         let unused = self.unused();
         if !unused.is_empty() {

@@ -24,8 +24,8 @@ pub fn servers_in(source: &str, text: &str) -> Result<String, Failure> {
     servers(text).map_err(|why| Failure::Usage(format!("{source}: {why}")))
 }
 
-/// Reads the addresses of a cluster as people copy them: with `http://` or a listener's name in front, a slash behind, and
-/// commas, semicolons or blanks between.
+/// Parses the addresses of a cluster leniently, because users paste them from elsewhere. An address may have `http://`
+/// or a listener name as a prefix, and a trailing slash. Commas, semicolons or spaces separate the addresses.
 ///
 /// # Errors
 /// An address has no port, or there is no address.

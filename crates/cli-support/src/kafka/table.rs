@@ -4,17 +4,17 @@ use std::io::{IsTerminal, stdout};
 
 use crate::output::say;
 
-/// The width of a terminal that does not tell its own.
+/// The width that is assumed if the terminal does not report its width.
 const USUAL_WIDTH: usize = 80;
 /// Columns are not shortened below this.
 const MIN_WIDTH: usize = 12;
 
-/// How a table looks in a file or pipe, where scripts take it apart.
+/// The format of a table in a file or pipe, where scripts parse it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TableStyle {
-    /// A blank between columns, as Java's `%-15s %-10s`; the last column is not filled up.
+    /// Columns are separated by a space, as with Java's `%-15s %-10s`. The last column is not padded.
     Blanks,
-    /// A tab behind each column, as Kafka's newer tools print.
+    /// Each column is followed by a tab, as in Kafka's newer tools.
     Tabs,
 }
 

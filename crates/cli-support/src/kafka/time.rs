@@ -4,9 +4,8 @@ use std::str::FromStr;
 
 use chrono::{NaiveDate, NaiveTime};
 
-/// Reads a time in ISO 8601 as milliseconds since 1970: `2024-05-17T08:30:00.000`, in UTC unless it
-/// ends with a zone like `+02:00` or `Z`. A blank may stand for the `T`, and the end of the time,
-/// or all of it, may be left out.
+/// Parses an ISO 8601 time, such as `2024-05-17T08:30:00.000`, into milliseconds since 1970. The time is in UTC unless
+/// it ends with a zone like `+02:00` or `Z`. A space may replace the `T`. The time of day may be shortened or omitted.
 pub fn parse_datetime(text: &str) -> Option<i64> {
     let text = text.trim();
     let (date, time) = text.split_once(['T', 't', ' ']).unwrap_or((text, ""));

@@ -13,7 +13,7 @@ impl TopicFilter {
     /// Reads a filter.
     ///
     /// # Errors
-    /// It is no regular expression.
+    /// The text is not a valid regular expression.
     pub fn parse(text: &str) -> Result<TopicFilter, Failure> {
         let expression: String = text.trim().trim_matches(['"', '\'']).chars().filter(|c| !c.is_whitespace()).collect();
         let wrong = |error| Failure::Usage(format!("{text} is an invalid regular expression: {error}"));
@@ -23,13 +23,13 @@ impl TopicFilter {
         Ok(TopicFilter { whole_name: Regex::new(&format!("^(?:{expression})$")).map_err(wrong)? })
     }
 
-    /// Whether it names a topic. A match that needs a million steps back counts as none.
+    /// Whether the filter matches the topic. A match that needs a million backtracking steps counts as a mismatch.
     pub fn matches(&self, topic: &str) -> bool {
         self.whole_name.is_match(topic).unwrap_or(false)
     }
 }
 
-/// Writes out Java's `\Q...\E`, and puts `|` for commas outside of `{1,3}`.
+/// Replaces Java's `\Q...\E` with escaped text, and replaces commas with `|`, except in repetitions like `{1,3}`.
 fn translated(expression: &str) -> String {
     let mut result = String::new();
     let (mut rest, mut is_in_braces) = (expression, false);

@@ -12,11 +12,10 @@ use crate::output::complain;
 
 /// How often connections are checked. A broker that starts again is back before the second check.
 const EVERY: Duration = Duration::from_secs(2);
-/// How long a partition may go unserved before that is said. A change of leaders takes less.
+/// How long a partition may be without a serving leader before that is reported. A leader change takes less time.
 const UNSERVED_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Says once of each broker that it cannot be reached, while the tool goes on trying. Runs until
-/// the tool ends.
+/// Reports each unreachable broker once, while the tool keeps retrying. Runs until the tool ends.
 pub fn report_unreachable(client: &Client) {
     let client = client.clone();
     tokio::spawn(boxed(async move {
@@ -35,7 +34,7 @@ pub fn report_unreachable(client: &Client) {
     }));
 }
 
-/// A line for each broker that could not be reached last.
+/// Returns a line for each broker whose last connection attempt failed.
 pub fn unreachable(client: &Client) -> Vec<String> {
     let brokers = client.unreachable_brokers().into_iter();
     let line = |(id, why)| format!("broker {id} cannot be reached at its advertised address: {why}");
@@ -65,7 +64,7 @@ pub fn report_unserved(client: &Client) {
     }));
 }
 
-/// Checks that silence means that there are no records.
+/// Checks that the partitions are served, so that receiving no records really means that there are none.
 ///
 /// # Errors
 /// No leader serves one of the partitions.

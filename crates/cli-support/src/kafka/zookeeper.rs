@@ -11,7 +11,8 @@ use crate::output::complain;
 const BROKER_PORT: u16 = 9092;
 const ZOOKEEPER_PORT: u16 = 2181;
 
-/// The broker that stands in for a ZooKeeper on this machine. Says so on standard error.
+/// Returns the broker address to use in place of a ZooKeeper address on this machine, and reports the substitution on
+/// standard error.
 ///
 /// # Errors
 /// The address is another machine's, whose brokers may be anywhere.

@@ -19,7 +19,8 @@ use crate::output::complain;
 pub const LATEST: i32 = -1;
 
 const MAX_IMPORTS: usize = 1000;
-/// What a reference counts beyond its names, so that lists of empty ones are limited too.
+/// The size that is charged for each reference in addition to its names, so that the size limit also bounds a list of
+/// references with empty names.
 const REFERENCE_BYTES: usize = 16;
 
 /// A schema as it is sent to a registry.
@@ -61,7 +62,8 @@ impl Definition {
 #[derive(Debug, Clone)]
 pub struct Stored {
     pub definition: Definition,
-    /// A subject that has it, or else the one that was asked about. References lie in its context.
+    /// A subject that has the schema, or else the subject of the request. References are resolved in the context of
+    /// this subject.
     pub subject: Subject,
     /// Whether it has rules that serializers must run, such as the encryption of fields.
     has_rules: bool,
@@ -121,7 +123,8 @@ impl RegistryClient {
         Ok((whole(&response, "version")?, whole(&response, "id")?, Stored::read(&response, subject)?))
     }
 
-    /// Ids count per context, and `near` says in which to look first. It may be empty.
+    /// Fetches a schema by its ID. IDs are unique only within a context, so the context of the subject `near` is
+    /// searched first. `near` may be empty.
     pub async fn schema(&self, id: SchemaId, near: &Subject) -> Result<Stored, RegistryError> {
         let path = match id {
             SchemaId::Id(id) => format!("/schemas/ids/{id}?includeSubjects=true"),
@@ -129,8 +132,8 @@ impl RegistryClient {
         };
         if matches!(id, SchemaId::Id(_)) && !near.as_str().is_empty() {
             match self.servers.ask(&format!("{path}&subject={}", encoded(near)), None).await {
-                // Some registries look only in that subject. In a named context the id must not be
-                // taken for one of the default context.
+                // Some registries search only that subject, so retry without it. A subject in a named context gets no
+                // retry, because the same ID can name another schema in the default context.
                 Err(error) if error.is_missing() && !near.as_str().starts_with(":.") => {}
                 response => return Stored::read(&response?, near),
             }
@@ -145,8 +148,8 @@ impl RegistryClient {
         Ok((Codec::new(stored.definition.parse(&imports)?.into(), stored.has_rules), bytes))
     }
 
-    /// The names and texts of all that a schema of `subject` refers to, directly or not. Each stands
-    /// after those that it needs.
+    /// The names and texts of all schemas that a schema of `subject` references, directly or indirectly. Each schema
+    /// comes after its own dependencies.
     pub async fn imports(
         &self,
         subject: &Subject,

@@ -117,8 +117,8 @@ impl Servers {
         })
     }
 
-    /// POST with a body, else GET. A server that is down or busy is left for the next one, so the
-    /// request must be one that can be repeated.
+    /// Sends a POST request if there is a body, and otherwise a GET request. If a server is down or busy, the request
+    /// is retried on the next server, so the request must be idempotent.
     pub async fn ask(&self, path: &str, body: Option<&Value>) -> Result<Value, RegistryError> {
         self.request(if body.is_some() { Method::POST } else { Method::GET }, path, body).await
     }
@@ -236,7 +236,7 @@ fn token_source(properties: &Properties, url: &str) -> Result<Option<SaslCredent
     Ok(ClientProperties::of(properties.values().clone())?.security()?.auth().cloned())
 }
 
-/// `USER:PASSWORD` for all URLs. Errors quote neither.
+/// The `USER:PASSWORD` that applies to all URLs. Error messages contain neither the user nor the password.
 fn auth(properties: &Properties) -> Result<Option<String>, Failure> {
     let value = |key: &str| properties.resolved(&prefixed_if_given(properties, key));
     let reject = |why: &str| Failure::Usage(why.to_owned());

@@ -9,7 +9,7 @@ use raftsman_types::BrokerId;
 
 const CORDONED: &str = node::CORDONED_LOG_DIRS.name();
 
-/// Says which of the brokers are voters, too.
+/// Warns of each broker that is also a voter of the metadata quorum.
 pub async fn warn_of_votes(client: &Client, brokers: &[i32], servers: &str) {
     for id in brokers {
         if let Some(warning) = vote_warning(client, *id, servers).await {
@@ -18,14 +18,14 @@ pub async fn warn_of_votes(client: &Client, brokers: &[i32], servers: &str) {
     }
 }
 
-/// Cordons all log directories of the brokers (KIP-1066), so that neither new topics nor a balancer
-/// fill them again. A broker that cannot be emptied is still needed, and stays open.
+/// Cordons all log directories of the brokers (KIP-1066), so that neither new topics nor a balancer fill them again. A
+/// broker that cannot be emptied is still needed, so it is not cordoned.
 pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &str) {
     for id in brokers.iter().filter(|id| planned.stuck.iter().all(|(_, broker)| *broker != BrokerId(**id))) {
         let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
         match client.alter_configs(&resource, &[ConfigChange::Set(CORDONED.to_owned(), "*".to_owned())]).await {
             Ok(()) => say_cordoned(*id, servers),
-            // It is away, or older than KIP-1066. Its replicas can be moved all the same.
+            // The broker is down, or does not support KIP-1066. Its replicas can still be moved.
             Err(error) => {
                 complain!("WARN broker {id} cannot be cordoned, so it gets replicas again if it runs: {error}")
             }
@@ -33,11 +33,11 @@ pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &
     }
 }
 
-/// Says which brokers are cordoned. They stay so when moves are cancelled, because an operator may
-/// have cordoned them for another reason.
+/// Prints which brokers are cordoned. Cancelling the moves does not uncordon them, because an operator may have
+/// cordoned them for another reason.
 pub async fn name_cordoned(client: &Client, servers: &str) {
     for id in client.metadata().brokers.keys() {
-        // A broker that does not respond cannot be opened now either.
+        // A broker that does not respond is skipped, because it could not be uncordoned now anyway.
         let disks = client.disks(*id).await.unwrap_or_default();
         if !disks.is_empty() && disks.iter().all(|disk| disk.is_cordoned) {
             say_cordoned(*id, servers);

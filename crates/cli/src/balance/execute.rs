@@ -16,18 +16,19 @@ use super::progress::Progress;
 use super::survey::ClusterSnapshot;
 use super::tables;
 
-/// Partitions that move at the same time. Few, so that an interrupted command has little to cancel.
+/// The maximum number of concurrent reassignments. It is small, so that an interrupted command has little to cancel.
 const AT_ONCE: usize = 20;
-/// How often brokers are asked how much of a replica they have.
+/// How often the receiving brokers are asked how much of each replica they have copied.
 const MEASURE_EVERY: Duration = Duration::from_secs(2);
-/// A partition that has not arrived and that no broker moves for so long is not moving any more.
+/// A move is given up if the partition has not reached its target replicas, and the cluster has not listed its
+/// reassignment for this long.
 const LOST_AFTER: Duration = Duration::from_secs(10);
-/// The load changes while replicas move. After this many plans it is even enough; only brokers that
-/// leave are emptied further.
+/// The maximum number of plans. The load changes while replicas move, so the command plans repeatedly. After this many
+/// plans, the cluster counts as balanced, and replicas are moved only off the brokers that are being drained.
 const PLANS: usize = 3;
 
-/// Moves replicas until the cluster is balanced. Moves that are under way already are followed, too,
-/// so this goes on where an earlier command ended.
+/// Moves replicas until the cluster is balanced. Reassignments that are already in progress are tracked too, so this
+/// resumes the work of an earlier command.
 pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &str) -> Result<ExitCode, Failure> {
     let mut interrupt = Interrupt::watch()?;
     let mut survey = ClusterSnapshot::take(client, arguments).await?;
@@ -54,7 +55,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
             limits::remove(client).await?;
             return Err(Failure::Message("Nothing could be moved.".to_owned()));
         }
-        // The next broker that is asked may know of the last move a little later.
+        // Pause, because the broker that is asked next may learn of the last move with a short delay.
         interrupt.pause(LOOK_EVERY).await;
         survey = ClusterSnapshot::take(client, arguments).await?;
         planned = survey.plan();
@@ -72,7 +73,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     Ok(code)
 }
 
-/// Says how the cluster is now, and how brokers that are empty leave it.
+/// Prints the resulting state of the cluster, and how to remove the drained brokers from it.
 fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments, servers: &str) -> ExitCode {
     if let Some((factor, partitions)) = &survey.below_factor {
         if partitions.is_empty() {
@@ -114,7 +115,7 @@ fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments
     code
 }
 
-/// Cancels everything that is under way, and removes its limits.
+/// Cancels all reassignments in progress, and removes their throttles.
 pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure> {
     let moving: BTreeSet<TopicPartition> = client.list_reassignments().await?.into_iter().map(|m| m.at).collect();
     let left = take_back(client, &moving).await?;
@@ -132,7 +133,7 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
     Ok(ExitCode::SUCCESS)
 }
 
-/// Leaves partitions where they were. Returns how many of them still move.
+/// Cancels the reassignments of these partitions. Returns how many of them are still being reassigned.
 async fn take_back(client: &Client, partitions: &BTreeSet<TopicPartition>) -> Result<usize, Failure> {
     if partitions.is_empty() {
         return Ok(0);
@@ -149,15 +150,15 @@ async fn take_back(client: &Client, partitions: &BTreeSet<TopicPartition>) -> Re
     Ok(still.len())
 }
 
-/// A partition that is on its way.
+/// A partition that is being reassigned.
 struct Moving {
-    /// All its replicas at the end.
+    /// The partition's replicas after the reassignment.
     target: Vec<i32>,
-    /// The brokers that copy it.
+    /// The brokers that receive a new replica.
     to: Vec<i32>,
-    /// Since when no broker says that it moves, although it is not where it should be.
+    /// Since when the reassignment has not been listed, although the partition has not reached `target`.
     lost: Option<Instant>,
-    /// Since when it has no leader to be copied from.
+    /// Since when the partition has had no leader to copy from.
     leaderless: Option<Instant>,
 }
 
@@ -170,7 +171,7 @@ struct PlanExecution<'a> {
     partitions: usize,
     moved: usize,
     moved_bytes: u64,
-    /// What brokers have of the replicas that are under way.
+    /// The bytes that brokers have copied so far for the unfinished moves.
     partial_bytes: u64,
     measured: Instant,
     progress: Progress,
@@ -220,12 +221,12 @@ impl<'a> PlanExecution<'a> {
         replicas.iter().copied().filter(|id| !current.contains(id)).collect()
     }
 
-    /// What these brokers have to copy.
+    /// The total number of bytes that the brokers in `to` have to copy for this partition.
     fn bytes(&self, at: &TopicPartition, to: &[i32]) -> u64 {
         self.survey.bytes(at) * to.len() as u64
     }
 
-    /// Sets limits for all moves of this run.
+    /// Sets the replication throttles for all moves of this run.
     async fn limit(&self, rate: i64) -> Result<(), Failure> {
         let mut wanted: BTreeMap<TopicPartition, Vec<i32>> = self.waiting.iter().cloned().collect();
         let mut current: BTreeMap<_, _> = wanted.keys().map(|at| (at.clone(), self.current(at))).collect();
@@ -242,7 +243,7 @@ impl<'a> PlanExecution<'a> {
         loop {
             match self.step().await {
                 Ok(()) => responded_at = Instant::now(),
-                // A broker that restarts takes a while to be replaced.
+                // Keep retrying, because failover takes a while when a broker restarts.
                 Err(Failure::Client(error)) if error.is_retriable() && responded_at.elapsed() < WAIT_TIMEOUT => {}
                 Err(error) => return Err(error),
             }
@@ -256,7 +257,7 @@ impl<'a> PlanExecution<'a> {
         }
     }
 
-    /// Starts what may start, and looks what is over.
+    /// Starts as many waiting moves as the concurrency limit allows, and checks which moves have finished.
     async fn step(&mut self) -> Result<(), Failure> {
         let free = AT_ONCE.saturating_sub(self.under_way.len()).min(self.waiting.len());
         if free > 0 {
@@ -264,7 +265,7 @@ impl<'a> PlanExecution<'a> {
             let mut results = self.client.alter_reassignments(&next).await?;
             for (at, replicas) in self.waiting.drain(..free).collect::<Vec<_>>() {
                 if let Some(Err(error)) = results.remove(&at) {
-                    // Its topic may have been deleted. The next plan knows.
+                    // The topic may have been deleted. The next plan will take that into account.
                     complain!("{at} stays: {error}");
                     self.partitions -= 1;
                     continue;
@@ -277,7 +278,7 @@ impl<'a> PlanExecution<'a> {
             self.client.list_reassignments().await?.into_iter().map(|moved| moved.at).collect();
         let over = self.over(&moving).await?;
         if !over.is_empty() {
-            // Leaders that are not preferred are replaced by the cluster itself, only later.
+            // The cluster would elect the preferred leaders automatically, but only later.
             if let Err(error) = self.client.elect_leaders(ElectionType::Preferred, Some(&over)).await {
                 tracing::warn!("preferred leaders are not elected yet: {error}");
             }
@@ -296,8 +297,9 @@ impl<'a> PlanExecution<'a> {
         Ok(())
     }
 
-    /// The partitions that have arrived. A broker may not know yet that one moves, so what counts is
-    /// where its replicas are. One that somebody else has cancelled is given up after a while.
+    /// Returns the partitions whose moves have finished. A broker may not know of a reassignment yet, so a move counts
+    /// as finished only when the partition has its target replicas. A move that another client has cancelled is given
+    /// up after `LOST_AFTER`.
     async fn over(&mut self, moving: &BTreeSet<TopicPartition>) -> Result<Vec<TopicPartition>, Failure> {
         for (_, state) in self.under_way.iter_mut().filter(|(at, _)| moving.contains(*at)) {
             state.lost = None;
@@ -326,7 +328,7 @@ impl<'a> PlanExecution<'a> {
         Ok(over)
     }
 
-    /// Fails if a partition under way has been without a leader for long, because it would never arrive.
+    /// Fails if a moving partition has had no leader for a long time, because its move would never finish.
     async fn check_leaders(&mut self) -> Result<(), Failure> {
         let mut topics: Vec<&str> = self.under_way.keys().map(|at| &*at.topic).collect();
         topics.dedup();
@@ -344,8 +346,8 @@ impl<'a> PlanExecution<'a> {
         Ok(())
     }
 
-    /// Asks the receiving brokers how much they have. The figure is only shown, so one that does not
-    /// respond is left out.
+    /// Asks the receiving brokers how many bytes they have copied. The number is only used to display progress, so a
+    /// broker that does not respond is skipped.
     async fn measure(&mut self) {
         if self.under_way.is_empty() {
             self.partial_bytes = 0;

@@ -13,7 +13,7 @@ use raftsman_types::ErrorCode;
 
 /// How often the cluster is asked which moves are over.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// How long a cluster that does not respond is asked again.
+/// How long requests are retried while the cluster does not respond.
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Topics whose settings are asked for at once.
@@ -60,7 +60,7 @@ async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChan
     }
 }
 
-/// The list with these replicas, unless it has all of them already.
+/// Returns the list `before` with the replicas in `more` added, or `None` if the list already covers all of them.
 fn merged(before: &str, more: &[String]) -> Option<String> {
     let known: Vec<&str> = before.split(',').map(str::trim).filter(|replica| !replica.is_empty()).collect();
     let missing: Vec<&str> = more.iter().map(String::as_str).filter(|replica| !known.contains(replica)).collect();
@@ -68,9 +68,9 @@ fn merged(before: &str, more: &[String]) -> Option<String> {
     (!is_complete).then(|| [known, missing].concat().join(","))
 }
 
-/// Removes the limits of all single brokers and replicas, also those that an earlier command has left
-/// behind. Those for all brokers and for all replicas of a topic (`*`) stay: they are not for moves.
-/// Returns whether there were any.
+/// Removes the throttles of individual brokers and replicas, including those that an earlier command has left behind.
+/// Throttles for all brokers, and for all replicas of a topic (`*`), are kept, because they were not set for a
+/// reassignment. Returns whether there were any throttles to remove.
 pub async fn remove(client: &Client) -> Result<bool, Failure> {
     let metadata = client.describe_topics(None).await?;
     let mut found = false;

@@ -44,7 +44,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
             let survey = ClusterSnapshot::take(&client, arguments).await?;
             let planned = survey.plan();
             if planned.moves.is_empty() {
-                // Kafka's tool rejects an empty list, and a file without one would only puzzle.
+                // Kafka's tool rejects an empty list of partitions, and a file without the list would confuse the user.
                 return Err(Failure::Message("Nothing has to move, so there is no file to write.".to_owned()));
             }
             say!("{}", to_json(&survey.reassignment(&planned), &BTreeMap::new()));

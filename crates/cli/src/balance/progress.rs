@@ -5,7 +5,7 @@ use raftsman_cli_support::output::count;
 use crate::status_line::StatusLine;
 use crate::units::size;
 
-/// How far the moves are.
+/// The progress of the moves.
 pub struct Progress {
     started: Instant,
     bytes: u64,
@@ -18,7 +18,7 @@ impl Progress {
         Progress { started: Instant::now(), bytes, line: StatusLine::default() }
     }
 
-    /// Shows how far it is. On a terminal the line is rewritten, elsewhere lines come now and then.
+    /// Prints the progress. On a terminal the line is rewritten in place. Otherwise a new line is printed periodically.
     pub fn show(&mut self, (moved, all): (usize, usize), bytes: u64) {
         let line = line((moved, all), (bytes, self.bytes), self.started.elapsed());
         self.line.show(&line, moved >= all);
@@ -30,7 +30,7 @@ impl Progress {
 }
 
 fn line(partitions: (usize, usize), (done, bytes): (u64, u64), time: Duration) -> String {
-    // What is written meanwhile is copied, too.
+    // Records that are produced during the move are copied too, so the count can exceed the total.
     let done = done.min(bytes);
     let rate = done as f64 / time.as_secs_f64().max(0.001);
     let left = if done > 0 && time.as_secs() > 0 { ((bytes - done) as f64 / rate).ceil() as u64 } else { 0 };

@@ -21,7 +21,7 @@ pub struct ClusterSnapshot {
     pub cluster: Cluster,
     /// The names of the cluster's partitions, in the same order.
     pub partitions: Vec<TopicPartition>,
-    /// Replicas that are being moved already. They count where they go.
+    /// The reassignments that are already in progress. Their replicas are counted on the destination brokers.
     pub moving: Vec<Reassignment>,
     /// The positions of the partitions that have no leader. Nobody can copy them.
     pub leaderless: BTreeSet<usize>,
@@ -42,7 +42,7 @@ impl ClusterSnapshot {
         let metadata = client.describe_topics(None).await?;
         let registered = client.registered_brokers().await?;
         let moving = client.list_reassignments().await?;
-        // So that connections to all of them are known.
+        // Refresh the metadata, so that the client knows the addresses of all brokers.
         client.refresh(client.metadata().version, &[]).await?;
         let live: Vec<i32> = metadata.brokers.keys().copied().collect();
         let asked = join_all(live.iter().map(|id| client.disks(*id))).await;
@@ -80,7 +80,7 @@ impl ClusterSnapshot {
         Ok(selected.filter(|at| self.cluster.partitions[*at].replicas.len() < factor).collect())
     }
 
-    /// What has to move and can.
+    /// Plans the necessary moves, and leaves out those of partitions without a leader.
     pub fn plan(&self) -> Plan {
         let mut planned = match &self.below_factor {
             Some((factor, partitions)) => add_replicas(&self.cluster, partitions, *factor),
@@ -109,7 +109,7 @@ impl ClusterSnapshot {
     }
 }
 
-/// What the cluster's own balancer keeps to.
+/// The disk usage limit, in percent, that the cluster's built-in balancer applies.
 async fn max_disk_usage(client: &Client) -> Result<u64, Failure> {
     let cluster = ConfigResource { kind: ResourceKind::Broker, name: String::new() };
     let entries = match client.describe_configs(&cluster).await {
@@ -190,7 +190,7 @@ fn survey(
     Ok(found)
 }
 
-/// Where a partition goes that is being moved.
+/// The replicas that a partition will have once its reassignment has finished.
 fn target(moved: &Reassignment) -> Vec<i32> {
     moved.replicas.iter().copied().filter(|id| !moved.removing.contains(id)).collect()
 }

@@ -19,7 +19,8 @@ pub fn security_directory(directory: &Path) -> PathBuf {
     directory.join("secure")
 }
 
-/// Rejects switching `--secure` off, or on for a cluster without an administrator in its metadata.
+/// Rejects starting a secured cluster without `--secure`. Also rejects starting an unsecured cluster with `--secure`,
+/// because its metadata has no administrator.
 pub fn check_kind(directory: &Path, is_secure: bool) -> Result<(), String> {
     let (kind, how) = match (security_directory(directory).is_dir(), is_secure) {
         (true, false) => ("a secured", "with"),
@@ -51,7 +52,7 @@ pub fn add_listeners(layouts: &mut [NodeLayout]) {
 pub fn prepare(directory: &Path, layouts: &mut [NodeLayout], port: u16) -> Result<Security, String> {
     let security = security_directory(directory);
     let properties = secure::prepare_local(&security, port)?;
-    // The file of an earlier version gives the schema registry and the REST proxy no key.
+    // A properties file from an earlier version configures no keystore for the schema registry and the REST proxy.
     let keys = ["registry", "proxy"].map(|name| node::SSL_KEYSTORE_LOCATION.of_listener(name).to_string());
     let keystore = properties.with_file_name(NODE_KEYSTORE).display().to_string();
     for layout in layouts {

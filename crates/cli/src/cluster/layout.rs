@@ -28,7 +28,7 @@ pub struct NodeLayout {
     pub place: NodeLocation,
     /// Where other brokers reach it, if not at the port for clients.
     pub brokers: Option<SocketAddr>,
-    /// A file with the settings that `settings` go over.
+    /// A properties file, whose values `settings` override.
     pub properties: Option<PathBuf>,
     /// Kafka's keys and values.
     pub settings: Vec<(String, String)>,
@@ -57,11 +57,11 @@ impl NodeLayout {
 
     pub(super) fn address_in(&self, setting: Setting<String>) -> Option<&str> {
         let set = self.settings.iter().rfind(|(key, _)| key == setting.name());
-        // An address has a port, the words that turn a listener off have none.
+        // An address contains a port, whereas the values that disable a listener do not.
         set.map(|(_, address)| address.as_str()).filter(|address| address.contains(':'))
     }
 
-    /// The id of its process is in here while it runs.
+    /// The file that holds the node's process ID while the node runs.
     pub fn process_id_file(&self) -> PathBuf {
         self.place.directory.join("raftsman.pid")
     }
@@ -69,9 +69,9 @@ impl NodeLayout {
 
 /// Lays out a cluster whose nodes are all broker and controller, with IDs from `first_id`.
 ///
-/// From three nodes on everything has three replicas, of which two must be in sync; with fewer
-/// nodes the cluster could not survive a killed one anyway, so there is one replica. `overrides`
-/// come last, so that they win.
+/// With three or more nodes, every topic has three replicas, of which two must be in sync. A smaller cluster could not
+/// survive the loss of a node anyway, so its topics have one replica. `overrides` come last, so that they take
+/// precedence.
 pub fn lay_out(places: Vec<NodeLocation>, first_id: i32, overrides: &[(String, String)]) -> Vec<NodeLayout> {
     let voters: Vec<String> =
         places.iter().zip(first_id..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();

@@ -49,8 +49,8 @@ const TO_CONTROLLER_PORTS: u16 = 1_000;
 /// The distance from a node's console port to its port for clients. With the default ports, the
 /// first node's console has the same port as that of a single node.
 const FROM_CONSOLE_PORTS: u16 = 2_000;
-/// With the default ports, the nodes' schema registries are at 8081, 8181 and 8281, and their HTTP
-/// proxies one higher. Kafka Connect and others are usually at the ports right after 8082.
+/// With the default ports, the nodes' schema registries are at 8081, 8181 and 8281, and their REST proxies one port
+/// higher. The ports right after 8082 are avoided, because Kafka Connect and other services usually use them.
 const FROM_REGISTRY_PORT: u16 = 1_011;
 const BETWEEN_REGISTRY_PORTS: u16 = 100;
 /// Lower ports need privileges.
@@ -162,7 +162,7 @@ async fn run_cluster(arguments: &Arguments) -> Result<(), String> {
     let mut layouts = lay_out(places(arguments), 1, &arguments.overrides);
     let security = if arguments.secure {
         closed::add_listeners(&mut layouts);
-        // The files for clients name the port, so they are written only for one that is free.
+        // The client properties files contain the port, so check that the port is free before writing them.
         ports::check(&layouts)?;
         closed::prepare(&arguments.dir, &mut layouts, arguments.first_port())?
     } else {
@@ -283,7 +283,8 @@ fn places(arguments: &Arguments) -> Vec<NodeLocation> {
         let first = arguments.first_port().checked_sub(FROM_REGISTRY_PORT)?;
         Some(first.checked_add(BETWEEN_REGISTRY_PORTS * i)?).filter(|port| *port < arguments.first_port())
     };
-    // All nodes or none: what listens at such a port may be a registry that writes `_schemas`.
+    // Either all nodes get a registry or none does, because a port in use may belong to another registry that writes
+    // `_schemas`.
     let has_registry = (0..arguments.nodes).all(|i| spare_port(registry_port(i)).is_some());
     (0..arguments.nodes)
         .map(|i| NodeLocation {

@@ -114,7 +114,7 @@ impl Node {
 
     pub(super) fn signal(&self, signal: Signal) {
         if let Some(pid) = self.process_id().and_then(|id| Pid::from_raw(id.cast_signed())) {
-            // One that has just ended needs no signal.
+            // An error is ignored, because a process that has just exited needs no signal.
             let _ = kill_process(pid, signal);
         }
     }
@@ -142,7 +142,7 @@ impl Node {
         Ok(())
     }
 
-    /// The last line that the process printed since it was started, or that it printed none.
+    /// The last line that the process has printed since it was started, or a message that it has printed nothing.
     pub fn last_words(&self) -> String {
         let path = self.layout.log_file();
         match last_line(&path, self.log_start) {
@@ -153,7 +153,8 @@ impl Node {
     }
 }
 
-/// Opens a log to add to it, and says how long it is. One that has grown too long becomes `raftsman.log.1`.
+/// Opens a log for appending, and returns its length. A log that has grown too long is first rotated to
+/// `raftsman.log.1`.
 fn open_log(path: &Path) -> io::Result<(File, u64)> {
     let length = std::fs::metadata(path).map_or(0, |metadata| metadata.len());
     if length > LOG_BYTES {

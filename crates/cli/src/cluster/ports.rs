@@ -8,7 +8,7 @@ use super::layout::NodeLayout;
 /// Checks that every address of a cluster can be listened on, before anything is started.
 ///
 /// # Errors
-/// One line that names all that cannot, and the remedy.
+/// A one-line message that lists all addresses that cannot be bound, and the remedy.
 pub fn check(nodes: &[NodeLayout]) -> Result<(), String> {
     let mut in_use = Vec::new();
     for node in nodes {

@@ -12,8 +12,8 @@ type DescribeResult = Result<ClusterDescription, ClientError>;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
-/// A client for each node, which turns to that node only. The connections are kept, because TLS handshakes and
-/// authentication would take CPU from the cluster that is awaited.
+/// One client per node, which connects only to that node. The connections are kept, because repeated TLS handshakes and
+/// authentication would take CPU time from the starting cluster.
 pub struct NodeClients(Vec<(SocketAddr, Client)>);
 
 impl NodeClients {

@@ -18,7 +18,7 @@ const RAN_WELL: Duration = Duration::from_secs(30);
 /// How long nodes may take to hand over their work before they are killed.
 const STOPPING: Duration = Duration::from_secs(10);
 
-/// A node with what it takes to start it again.
+/// A node, and the state that is needed to restart it.
 struct Supervised<'a> {
     node: &'a mut Node,
     started: Instant,

@@ -8,7 +8,7 @@ use raftsman_client::ConsumerRecord;
 use raftsman_types::TopicPartition;
 
 const MAX_BYTES: usize = 512 << 20;
-/// What a key takes beyond its bytes.
+/// The memory overhead of a key, in addition to its bytes.
 const ENTRY_BYTES: usize = 72;
 
 #[derive(Default)]

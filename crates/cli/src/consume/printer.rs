@@ -38,7 +38,7 @@ pub struct Printer<'a> {
     warned: BTreeSet<String>,
     scanned: usize,
     printed: usize,
-    /// Among the printed records.
+    /// The number of aborted records among the printed ones.
     aborted: usize,
     pending: usize,
     undecoded: usize,

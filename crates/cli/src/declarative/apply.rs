@@ -290,7 +290,8 @@ async fn await_brokers(
 async fn first_difference(client: &Client, spec: &Spec, arguments: &Arguments) -> Option<String> {
     let plan = match Reader::read_for(client, spec, arguments.prune).await {
         Ok(reader) if reader.gaps.is_empty() => arguments.plan(spec, &reader.state),
-        // The user could read all of this before. So this broker has the changed ACLs, which were sent last.
+        // The user could read all of this before the changes, so this broker must have applied the changed ACLs. The
+        // ACLs were sent last, so the broker has all other changes too.
         Ok(_) if spec.acls.is_some() => return None,
         Ok(reader) => return Some(reader.gaps.join("\n")),
         Err(failure) => return Some(failure.to_string()),

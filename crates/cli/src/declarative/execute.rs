@@ -120,7 +120,8 @@ fn configuration(item: &[Change]) -> Option<(ConfigResource, Vec<ConfigChange>)>
     Some((ConfigResource { kind, name: name.clone() }, changes.collect()))
 }
 
-/// If one request is not enough, a DENY exists whenever the ALLOW that it restricts does.
+/// Splits ACL changes into requests. DENY ACLs are created first and deleted last, so that even between two requests an
+/// ALLOW never exists without the DENY that restricts it.
 fn acl_batches<'a>(changes: &'a [Change], action: &Action) -> Vec<Batch<'a>> {
     let mut acls = Vec::from_iter(changes.iter().filter_map(|change| match &change.subject {
         Subject::Acl(acl) if change.action == *action => Some((acl, std::slice::from_ref(change))),

@@ -21,7 +21,7 @@ struct ClusterAcls<'a> {
 }
 
 impl ClusterAcls<'_> {
-    /// `ANY_USER` and `ANY_HOST` stand for those that no ACL names.
+    /// `ANY_USER` and `ANY_HOST` represent the principals and hosts that no ACL names.
     fn permits(&self, principal: &str, host: &str, operation: Operation) -> bool {
         let has = |permission, operations: &[Operation]| {
             self.acls.iter().any(|acl| {
@@ -48,7 +48,7 @@ pub fn cluster_acl(change: &Change) -> Option<&Acl> {
     }
 }
 
-/// Warns of a possible lockout. A certain one needs a flag.
+/// Warns if the plan may lock the caller out. If the lockout is certain, the plan requires a flag.
 pub fn check(plan: &mut Plan, state: &State, caller: &Identity) {
     if caller.is_exempt == Some(true) {
         return;
@@ -68,7 +68,8 @@ pub fn check(plan: &mut Plan, state: &State, caller: &Identity) {
     // An unknown `allow.everyone.if.no.acl.found` is assumed to be the worst.
     after.allows_everyone = caller.allows_everyone == Some(true);
 
-    // The caller's address is unknown, and its principal can be. It is one of those that may change ACLs now.
+    // The caller's address is always unknown, and its principal may be unknown too. In that case, the caller is assumed
+    // to be one of the principals that may currently change ACLs.
     let could_alter = |principal: &str| hosts.iter().any(|host| before.permits(principal, host, Operation::Alter));
     let groups =
         Vec::from_iter(principals.iter().copied().filter(|it| caller.may_have_groups && it.starts_with("Group:")));

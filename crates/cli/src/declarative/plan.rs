@@ -238,7 +238,8 @@ impl Plan {
         }
     }
 
-    /// All teams share `User:*`, so its DENY may belong to another file. Warns of each such removal, or drops it.
+    /// Reviews the removals of DENY ACLs for `User:*`. All teams share that principal, so such an ACL may belong to
+    /// another team's file. Warns of each such removal and, if `keeps` is set, drops it from the plan.
     pub fn review_shared_denies(&mut self, spec: &Spec, keeps: bool) {
         let resources = owned_resources(spec);
         self.changes.retain(|Change { subject, action, .. }| {

@@ -266,7 +266,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Asks only for the groups whose first settings would need a flag. After any error, a group counts as used.
+    /// Finds the groups that have no share group yet. Only groups whose first settings would require a flag are looked
+    /// up. If a lookup fails for another reason, the group is assumed to be in use.
     async fn find_unused_groups(&mut self, wanted: &BTreeMap<String, Settings>) {
         for (name, settings) in wanted {
             let Some(present) = self.state.groups.get(name).filter(|it| it.overrides.is_empty()) else { continue };

@@ -37,7 +37,8 @@ pub struct Risk {
 
 pub const NEW_PARTITIONS: Risk = Risk { flag: Flag::NewPartitions, reason: "moves keys to other partitions" };
 
-/// Applies the guard in the setting's row to its effective values. `wanted` is `None` if the override is removed.
+/// Checks a change of the setting's effective value against the `Guard` in the setting's definition. `wanted` is `None`
+/// if the override is removed.
 pub fn of_setting(scope: Scope, name: &str, present: &Config, wanted: Option<&str>) -> Option<Risk> {
     let key = scope.key(name)?;
     let (danger, reason) = match key.handling.guard {
@@ -57,7 +58,8 @@ pub fn of_setting(scope: Scope, name: &str, present: &Config, wanted: Option<&st
     danger.is_in_change(before, wanted.or(default)).then_some(Risk { flag: Flag::DataLoss, reason })
 }
 
-/// Jobs wait only because of overrides, so giving a queue a further setting needs no flag.
+/// Whether jobs may be waiting because of this setting. Only an existing override can make jobs wait, so adding a
+/// further setting to a queue needs no flag.
 fn may_have_waiting_jobs(scope: Scope, name: &str, present: &Config) -> bool {
     match scope {
         Scope::Topic => topic::DELIVERY_DELAY_MS.set_in(&present.overrides).is_some_and(|ms| ms >= 0),

@@ -117,7 +117,8 @@ impl fmt::Display for Problem {
 pub struct Lines {
     pub entries: BTreeMap<Subject, usize>,
     pub keys: BTreeMap<(Subject, String), usize>,
-    /// The sections that `--prune` applies to whose key has no list, as after their last entry was removed.
+    /// The sections that `--prune` applies to and that have a key but no list, for example because their last entry was
+    /// removed.
     pub blank_sections: BTreeMap<&'static str, usize>,
     /// The line of [`PARTIAL_KEY`].
     pub partial: Option<usize>,

@@ -141,7 +141,7 @@ fn explain(error: &ScanError, text: &str) -> Mistake {
         source if source.contains(" *") || source.contains("[*") => "; write a wildcard in quotes, as \"*\"",
         _ => "",
     };
-    // The parser blames a tab on the value before it.
+    // The parser reports a tab in the indentation at the position of the preceding value.
     match lines.find(|(_, source)| source.trim_start_matches(' ').starts_with('\t')) {
         Some((line, _)) if error.info().contains("tab") => {
             Mistake { line, message: "invalid YAML: indent with spaces instead of tabs".to_owned() }

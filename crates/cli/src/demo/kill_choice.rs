@@ -7,7 +7,7 @@ use super::topic_state::{PartitionState, leading};
 pub enum KillKind {
     /// The one that leads most partitions.
     MostLeading,
-    /// The one that leads least, and so follows most.
+    /// The node that leads the fewest partitions, and so follows the most.
     Follower,
     ActiveController,
 }

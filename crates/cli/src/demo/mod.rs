@@ -98,7 +98,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
     let mut end = EndSignals::listen_without_timeout().map_err(|error| error.to_string())?;
     let failed = |error: std::io::Error| format!("no place for the nodes: {error}");
     let mut scratch = Scratch::make().map_err(failed)?;
-    // The demo's own client dials a node that is back at once, so leadership may come back at once as well.
+    // The demo's client reconnects to a restarted node immediately, so leadership can move back immediately too.
     let overrides = [("leader.imbalance.check.interval.seconds".to_owned(), "1".to_owned())];
     let layouts = lay_out(scratch.places(NODES).map_err(failed)?, 1, &overrides);
     let logs: Vec<PathBuf> = layouts.iter().map(|layout| layout.log_file()).collect();
@@ -109,7 +109,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
         played = story.play() => Some(played),
         _ = end.received() => None,
     };
-    // The nodes die before their data goes.
+    // Kill the nodes before their data is removed.
     story.kill_all().await.map_err(|error| format!("the nodes cannot be killed: {error}"))?;
     match played.map(|played| check_logs(&logs).and(played)) {
         None => {

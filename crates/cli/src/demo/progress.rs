@@ -17,7 +17,7 @@ pub struct Progress {
     pub history: History,
     /// Records that the producer gave up.
     pub given_up: usize,
-    /// Why, for the first of them.
+    /// The error of the first record that the producer gave up.
     pub first_failure: Option<String>,
     /// Records that the consumer got.
     pub read: usize,
@@ -49,7 +49,8 @@ impl SharedProgress {
         SharedProgress { inner: Arc::new(Mutex::new(progress)) }
     }
 
-    /// The progress, to look at or change. A task that panicked with it left nothing half done worth minding.
+    /// Locks the progress. A poisoned lock is ignored, because a task that panicked cannot have left an inconsistency
+    /// that matters.
     pub fn lock(&self) -> MutexGuard<'_, Progress> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }

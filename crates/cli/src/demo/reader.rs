@@ -93,7 +93,7 @@ impl ReadPositions {
         Ok(())
     }
 
-    /// The partitions that are not read up to their high watermark, which is unknown until it was told.
+    /// The partitions that have not been read up to their high watermark, or whose high watermark is not known yet.
     fn missing(&self, ends: impl Iterator<Item = (i32, i64)>) -> Vec<i32> {
         let ends: BTreeMap<i32, i64> = ends.collect();
         let is_missing = |(partition, next): &(&i32, &i64)| ends.get(partition).is_none_or(|end| next < &end);

@@ -26,7 +26,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How often clients look for a new leader. It is short, so that the gap shown is the cluster's and
 /// not the client's backoff.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
-/// How long a killed node stays away at least, so that the others are seen to go on.
+/// The minimum downtime of a killed node, so that the user can see the other nodes continue.
 const AWAY: Duration = Duration::from_secs(1);
 
 /// What a demo does.
@@ -148,7 +148,7 @@ impl Story {
         Ok(reports)
     }
 
-    /// Kills one node, waits until all goes on without it, and brings it back.
+    /// Kills one node, waits until the cluster has recovered without it, and restarts it.
     async fn kill(&mut self, index: usize, settled: &SettledCluster, victims: &[i32]) -> Result<KillReport, String> {
         let kind = KillKind::in_turn(index);
         let ids = self.ids();
@@ -235,7 +235,7 @@ impl Story {
         settled.map_err(|why_not| format!("not every replica is in sync after {} s: {why_not}", WAIT_TIMEOUT.as_secs()))
     }
 
-    /// Lets everything run undisturbed for a while, in which nothing may end.
+    /// Lets the cluster run undisturbed for a while. Fails if a node or the consumer ends during that time.
     async fn calm(&mut self) -> Result<(), String> {
         let until = Instant::now() + self.plan.calm;
         while Instant::now() < until {

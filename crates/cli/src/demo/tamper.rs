@@ -13,12 +13,12 @@ pub enum Tamper {
     Swap,
 }
 
-/// Records of a batch that is altered, where there are as many.
+/// The maximum number of records in the altered batch.
 const BATCH: usize = 3;
 
 /// Alters one batch in the middle of the fullest partition. `found` is in the order of offsets.
 ///
-/// Does nothing where no partition has enough records to do it: two, or one for all but swapping.
+/// Does nothing if no partition has enough records. Swapping needs two records, and the other faults need one.
 pub fn alter(found: &mut Vec<Found>, how: Tamper) {
     let mut counts: BTreeMap<i32, usize> = BTreeMap::new();
     for record in found.iter() {

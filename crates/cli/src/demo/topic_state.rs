@@ -3,7 +3,7 @@ use std::fmt;
 
 use raftsman_client::Metadata;
 
-/// What the demo looks at of a partition.
+/// The part of a partition's state that the demo examines.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionState {
     /// Its number.

@@ -21,7 +21,7 @@ use super::history::Causes;
 use crate::topics::lookup::LogRanges;
 
 const MAX_CONCURRENT_SCANS: usize = 16;
-/// For all scans of a command together.
+/// The total timeout for all scans of one command.
 const SCAN_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy, Args)]
@@ -72,8 +72,9 @@ impl Survey {
         Ok(Survey { groups, lags, stalls: Stalls::default(), check, unscanned, completeness })
     }
 
-    /// Repeats the survey after the longest commit interval, unless no records wait. In a partition without a committed
-    /// offset, only records that arrive meanwhile are certain to be unread, so they get an interval of their own.
+    /// Repeats the survey after the longest commit interval, unless no group has a backlog. In a partition without a
+    /// committed offset, only the records that arrive during that interval are certain to be unread. If there are such
+    /// records, the survey is repeated after a second interval.
     async fn find_stalls(mut self, client: &Client) -> Result<Survey, Failure> {
         let topics = BTreeSet::from_iter(self.lags.ends.keys().map(|at| &*at.topic));
         let delays = client.topic_config(&Vec::from_iter(topics), topic::DELIVERY_DELAY_MS.name()).await?;

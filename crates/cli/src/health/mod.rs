@@ -43,7 +43,7 @@ pub struct HealthArguments {
     json: bool,
 }
 
-/// Prints nodes, quorum and partitions that miss something. Ends with 0 only if nothing is amiss.
+/// Prints the nodes, the quorum and the partitions that have problems. Exits with 0 only if there are no problems.
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
     let candidates = arguments.candidates()?;
     let check_at = |connection: &ConnectionArguments| {
@@ -118,7 +118,8 @@ fn check(
 }
 
 impl HealthArguments {
-    /// A container's health check is about its own node, whatever cluster the environment or its credentials' file names.
+    /// A container's health check always targets the container's own node, even if the environment or the credentials
+    /// file names another cluster.
     fn candidates(&self) -> Result<Candidates, Failure> {
         let mut target = self.target.clone();
         if self.server_only && target.profile.is_none() && !target.connection.has_address() {

@@ -86,7 +86,7 @@ pub fn check_extra_flags(settings: &Settings, is_migrated: bool, steps: &mut Vec
         return Ok(());
     }
     let message = "KAFKA_EXTRA_FLAGS is not read: give its settings as KAFKA_CFG_ variables".to_owned();
-    // The flags may have secured Kafka's node.
+    // The flags may have contained security settings of the Kafka node, so a migrated node must not ignore them.
     if is_migrated {
         return Err(Rejection(message));
     }

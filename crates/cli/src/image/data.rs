@@ -12,7 +12,7 @@ pub const OWN: &str = "/var/lib/raftsman";
 pub const BESIDE_KAFKA: [&str; 2] = ["/bitnami/kafka/raftsman", "/var/lib/kafka/data/raftsman"];
 /// A file in the directories of a node that began under the image's rules.
 pub const RULES_MARK: &str = ".image-rules";
-/// The same for the variables of `conventions`.
+/// Like `RULES_MARK`, but marks a node that began with support for the variables of `conventions`.
 pub const CONVENTIONS_MARK: &str = ".image-rules-2";
 
 /// The directories on volumes that brokers may share: Confluent's image keeps no data on `/var/lib/kafka` itself, and

@@ -29,7 +29,7 @@ pub fn choose<'a>(
     steps: &mut Vec<Step>,
 ) -> Result<Directories<'a>, Rejection> {
     let container = settings.container();
-    // The entrypoint's default for the bare program is not a choice of the user.
+    // The entrypoint sets this default for running the program directly, so it does not count as a user's setting.
     if settings.raw("KAFKA_LOG_DIRS") == or(settings.raw("IMAGE_LOG_DIRS"), OWN) {
         settings.export("KAFKA_LOG_DIRS", OWN);
     }
@@ -78,7 +78,7 @@ fn choose_log_dirs(settings: &Settings, is_file_mounted: bool) -> Result<String,
         let file = settings.file();
         return Err(Rejection(format!("log.dirs in {file} has a placeholder: set KAFKA_LOG_DIRS to the directories")));
     }
-    // A file from outside of containers may name a directory that is on no volume.
+    // A properties file that was not written for a container may name a directory that is not on any volume.
     let is_meant = |place| is_file_mounted || container.is_directory(place) || volumes::is_usable(container, place);
     if Directories::new(container, &configured).iter().any(is_meant) {
         return Ok(configured);

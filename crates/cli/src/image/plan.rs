@@ -191,7 +191,8 @@ impl Planner<'_> {
         }
     }
 
-    /// The node reports other causes than the user itself.
+    /// Checks that the user can write the data directory if another user owns it. The node itself reports all other
+    /// reasons why a directory is not writable.
     fn require_writable(&mut self, directories: &Directories) {
         let user = self.container.user().id;
         let owner = directories.owner();

@@ -46,7 +46,7 @@ pub enum Step {
     RemoveNote {
         path: String,
     },
-    /// Appends nothing to a file, which tells the truth even where ACLs decide.
+    /// Tests write access by appending zero bytes to a file. Unlike the file's mode, this also reflects file ACLs.
     RequireWritable {
         directory: String,
         name: &'static str,

@@ -60,7 +60,8 @@ pub fn new_directory(container: &dyn Container, node_id: &str) -> String {
     };
     let mut candidates = candidates(container, node_id).into_iter();
     candidates.find(|place| is_usable(container, place) || is_at_kafkas_path(place)).unwrap_or_else(|| {
-        // Without an engine that mounts volumes, a directory that the image lacks stands for one.
+        // Without a container engine that mounts volumes, a directory that exists here but not in the image is treated
+        // as a volume.
         let has_engine = mount_of(container, OWN).is_some();
         let place = BESIDE_KAFKA.into_iter().find(|place| !has_engine && container.is_directory(parent(place)));
         place.unwrap_or(OWN).to_owned()
@@ -106,7 +107,8 @@ pub fn warn_of_unused_volume(
     )));
 }
 
-/// The next container may get a new anonymous volume. A note on the user's volume then keeps it from starting empty.
+/// Tracks data on an anonymous volume with a marker file on the user's volume. The next container may get a new
+/// anonymous volume, and the marker file then prevents the node from starting empty.
 pub fn track_anonymous_volume(
     container: &dyn Container,
     directories: &Directories,

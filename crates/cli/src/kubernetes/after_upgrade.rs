@@ -93,7 +93,7 @@ async fn unregister_stopped(release: &Release) -> Result<Option<i32>, Failure> {
         if !broker.is_fenced {
             return Ok(Some(id));
         }
-        // `balance --drain` has cordoned it, which would also hold for a later pod with its index.
+        // `balance --drain` has cordoned the broker, and the cordon would also apply to a later pod with this index.
         let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
         let uncordon = ConfigChange::Delete(node::CORDONED_LOG_DIRS.name().to_owned());
         let controllers = release.controllers().await?;

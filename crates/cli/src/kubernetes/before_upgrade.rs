@@ -150,7 +150,7 @@ async fn check_drained(
         return Ok(());
     }
     let held: Vec<_> = stranded.iter().map(|(id, n)| format!("broker {id} holds {}", count(*n, "replica"))).collect();
-    // Empty ones are named, too, or they would get the others' replicas.
+    // List the leaving brokers without replicas too, because they would otherwise receive the drained replicas.
     let last = stranded.keys().map(|id| i64::from(*id)).fold(pods - 1, i64::max);
     let leaving: Vec<_> = (i64::from(wanted)..=last).map(|id| id.to_string()).collect();
     Err(rejection(format!(

@@ -76,7 +76,8 @@ impl SharedArguments {
     ) -> Result<ServerArguments, Failure> {
         let mut settings = self.settings_of(layout, member)?;
         if let Some(directory) = &self.users {
-            // `helm install --wait` runs the hook only when all is ready, also applications that log in.
+            // `helm install --wait` runs the hook only when all pods are ready, including applications that need these
+            // users to authenticate.
             settings.push((node::INITIAL_SCRAM_USERS.name(), Users::read(directory)?.as_initial_users()));
         }
         settings.extend(super_users(properties)?.map(|users| (node::SUPER_USERS.name(), users)));

@@ -118,8 +118,9 @@ pub fn obstacles<'a>(sets: &'a [StatefulSet], behind: &BTreeSet<i32>) -> Vec<&'a
     let is_impaired = |pod: &&Pod| pod.state != State::Ready || behind.contains(&pod.member.node_id());
     let mut found = Vec::new();
     for set in sets {
-        // Pods that are replaced before any healthy one stops do no harm. That is how a failed update is corrected.
-        // Two of them might wait for each other, unless they are down and do not vote.
+        // Impaired pods do no harm if they are replaced before any healthy pod stops, which is how a failed update is
+        // corrected. Two such pods might wait for each other, so several are allowed only if they are down and are not
+        // controllers.
         let is_idle = |pod: &Pod| pod.state == State::Down && !pod.member.is_controller;
         let mut replaced_first = set.pods.iter().take_while(|pod| pod.is_outdated && is_idle(pod)).count();
         if replaced_first == 0 && set.pods.first().is_some_and(|pod| pod.is_outdated) {

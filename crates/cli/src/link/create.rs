@@ -79,7 +79,7 @@ fn redacted(failure: Failure, redaction: &Redaction) -> Failure {
     if message == failure.to_string() { failure } else { Failure::Message(message) }
 }
 
-/// Names the options that change, and asks if one was omitted.
+/// Prints the options that the command changes, and asks for confirmation if an option of the link was omitted.
 fn confirm_scope(link: &DescribedLink, request: &AlterLinkRequest, is_confirmed: bool) -> Result<(), Failure> {
     let patterns = [
         ("--topics", &link.topic_pattern, &request.topic_pattern),

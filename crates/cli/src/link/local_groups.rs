@@ -124,7 +124,8 @@ async fn find(client: &Client, link: &DescribedLink, topics: &BTreeSet<&str>) ->
     Ok(found)
 }
 
-/// Keeps the groups in the link's scope that neither follow, nor have moved, nor have a problem.
+/// Keeps the groups in the link's scope that the link does not account for: they do not follow the source, have not
+/// moved to this cluster, and have no reported problem.
 fn retain_unaccounted(link: &DescribedLink, groups: &mut Vec<GroupListing>) {
     let compile = |pattern: &str| NamePattern::new(pattern).ok().filter(|_| !pattern.is_empty());
     let selected = compile(&link.group_pattern);

@@ -27,7 +27,7 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(15);
 const METADATA_DELAY: Duration = Duration::from_secs(10);
 const REASONS_SHOWN: usize = 5;
 
-/// Succeeds only if the link's account shows that nothing is missing in the selected topics.
+/// Succeeds only if the link reports that nothing is missing in the selected topics.
 pub async fn promote(client: &Client, arguments: &Transition) -> Result<(), Failure> {
     let Selection { target, topics } = &arguments.selection;
     let link = start(client, &arguments.selection, LinkAction::Promote).await?;

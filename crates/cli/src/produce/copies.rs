@@ -32,7 +32,8 @@ impl<'a> Copies<'a> {
         Copies { topic, decoder: Decoder::readable(registry), versions: BTreeMap::new(), has_warned_of_rules: false }
     }
 
-    /// Changes at most the schema ID, and returns whether the part then has its meaning. `source` is the original's topic.
+    /// Tries to make the key or value decode to `meaning` in the target's registry, by changing at most its schema ID.
+    /// Returns whether that succeeded. `source` is the topic of the original record.
     pub async fn adopt(
         &mut self,
         record: &mut ProducerRecord,
@@ -45,7 +46,7 @@ impl<'a> Copies<'a> {
         let subject = topic_subject(self.topic, part);
         let mut ids = self.related_versions(part, source).await?;
         self.warn_of_rules(&subject, framed.id).await?;
-        // Without a name to compare, a schema of an unrelated subject can fit by chance, so it comes last.
+        // Without a type name to compare, an unrelated subject's schema can fit by chance, so that ID is tried last.
         let is_likely =
             meaning.type_name.is_some() || matches!(framed.id, SchemaId::Guid(_)) || ids.contains(&framed.id);
         ids.insert(if is_likely { 0 } else { ids.len() }, framed.id);
@@ -77,7 +78,8 @@ impl<'a> Copies<'a> {
         Ok(false)
     }
 
-    /// Warns once if the target's latest schema has rules, which a copy of another schema's record has not passed.
+    /// Warns once if the target's latest schema has rules, because those rules have not been applied to a record that
+    /// was written with another schema.
     async fn warn_of_rules(&mut self, subject: &Subject, copied: SchemaId) -> Result<(), Failure> {
         let latest = self.versions[subject].first().copied().filter(|latest| *latest != copied);
         if let Some(latest) = latest.filter(|_| !self.has_warned_of_rules)

@@ -151,8 +151,8 @@ impl Comparison<'_> {
     }
 }
 
-/// The most frequent form among the `known` records, if it is clearly more frequent than the `own` one. So an earlier
-/// mistake does not excuse the next.
+/// The most frequent form among the `known` records, if it is clearly more frequent than the input's `own` form.
+/// Frequencies are compared so that a few wrongly encoded records in the topic do not suppress the warning.
 fn usual_form<'a>(known: &'a [Vec<Form>], own: &[Form]) -> Option<&'a Form> {
     let frequency = |form: &Form| known.iter().filter(|forms| forms.contains(form)).count();
     let usual = known.iter().flatten().rev().max_by_key(|form| frequency(form))?;

@@ -1,4 +1,4 @@
-//! Guesses from its first lines that input is no list of lines.
+//! Detects from the first lines of an input that the input does not have one record per line.
 
 use std::borrow::Cow;
 
@@ -7,9 +7,9 @@ use serde::de::IgnoredAny;
 use super::input::Input;
 use crate::records::line::is_record_line;
 
-/// How many lines may show that the input is no list of lines.
+/// How many lines at the start of the input are examined.
 pub const HEAD_LINES: usize = 6;
-/// So much valid UTF-8 is no binary data.
+/// Input that has at least this many bytes of valid UTF-8 is not considered binary.
 const CERTAIN_TEXT_BYTES: usize = 4 << 10;
 pub const REMEDY: &str = "add --whole-file to send it as one record, or --lines to send each line";
 pub const ARRAY_REMEDY: &str = "add --json-array to send each item, or --whole-file to send it as one record";
@@ -70,13 +70,15 @@ pub fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
     Err(format!("{why} {REMEDY}"))
 }
 
-/// A log that quotes indented JSON goes on with other lines.
+/// Whether the file is named `*.json`, or the last line of `head` still looks like indented JSON. A log that merely
+/// quotes indented JSON continues with other lines.
 fn ends_with_json(input: &Input, head: &[Vec<u8>]) -> bool {
     let last = head.iter().rfind(|line| !line.trim_ascii().is_empty());
     input.has_extension(&["json"]) || last.is_some_and(|line| matches!(line[0], b'}' | b']' | b' ' | b'\t'))
 }
 
-/// Unlike lines that each have a document, or that start with a syslog priority such as `<13>`.
+/// Whether the input is one XML document, as opposed to one document per line, or lines that start with a syslog
+/// priority such as `<13>`.
 fn is_xml_document(first: &str, rest: &[Cow<'_, str>], is_named_xml: bool) -> bool {
     let has_end_tag = first.contains("</") || first.ends_with("/>");
     let is_markup = first.ends_with('>') || !first.contains('>');

@@ -158,7 +158,7 @@ pub struct Texts {
     lines: Lines<Box<dyn BufRead>>,
     /// The lines that have been read, but not consumed.
     ahead: VecDeque<Vec<u8>>,
-    /// Of the line that was read last.
+    /// The number of the line that was read last.
     pub number: usize,
 }
 
@@ -223,7 +223,7 @@ impl Texts {
     }
 }
 
-/// There is no telling which code page other bytes belong to.
+/// Decodes a line as UTF-8. Other encodings are rejected, because their code page cannot be determined.
 pub fn text(bytes: Vec<u8>, number: usize) -> Result<String, String> {
     let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
     text.ok_or_else(|| {

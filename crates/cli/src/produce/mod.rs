@@ -56,7 +56,7 @@ pub use reader::Reader;
 use schedule::Schedule;
 use schemas::Schemas;
 
-/// How far copies are read ahead while their keys leave the original's hash in doubt.
+/// The maximum number of copied records that are read ahead to determine which key hash the original topic uses.
 const LOOKAHEAD_RECORDS: usize = 1_000;
 /// A pipe that never ends may have too few keys, and must still deliver its records.
 const LOOKAHEAD_TIMEOUT: Duration = Duration::from_secs(10);

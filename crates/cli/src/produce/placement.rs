@@ -1,4 +1,4 @@
-//! Chooses partitions, so that a record joins the others of its key.
+//! Chooses partitions, so that a record goes to the same partition as the existing records with its key.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub struct PlacementArguments {
 pub struct Placement<'a> {
     arguments: &'a PlacementArguments,
     topic: &'a str,
-    /// When the command started.
+    /// The topic's number of partitions when the command started.
     partitions: i32,
     client: &'a Client,
     /// Whether the producer's properties name a partitioner, which then decides.
@@ -74,8 +74,9 @@ impl<'a> Placement<'a> {
         self.client.metadata().partition_count(self.topic).max(self.partitions)
     }
 
-    /// A copy into an empty topic with as many partitions keeps the hash of the original.
-    /// Returns whether the hash is still in doubt, so that later copies must be seen before this one is placed.
+    /// Infers the original topic's key hash from a copied record, so that a copy into an empty topic with the same
+    /// number of partitions uses the same hash. Returns whether the hash is still ambiguous, in which case later
+    /// records must be examined before this one is placed.
     pub fn learn_from_copy(&mut self, record: &ProducerRecord) -> bool {
         let Some(keys) = &mut self.copied_keys else { return false };
         keys.extend(record.partition.zip(record.key.clone()));
@@ -165,7 +166,7 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Says which hash follows from the sample, unless that is Java's without a doubt.
+    /// Reports the hash that was inferred from the sample, unless it is clearly the hash of the Java client.
     fn report_hash(&self) {
         let Placement { topic, fallback, .. } = *self;
         let Some(sample) = &self.sample else {

@@ -108,7 +108,7 @@ impl Reader {
         self.records || self.key.is_some() || self.key_separator.is_some() || self.key_field.is_some()
     }
 
-    /// Reads in a thread of its own, because a read from a pipe cannot be given up. An error is the last item.
+    /// Reads in a separate thread, because a read from a pipe cannot be cancelled. An error is the last item.
     pub fn start(&self, inputs: Vec<Input>) -> Receiver<Result<Draft, Failure>> {
         let (sender, drafts) = channel(if self.whole_file { 1 } else { DRAFTS_AHEAD });
         let reader = self.clone();

@@ -9,14 +9,15 @@ use regex::{Captures, Regex};
 use super::input::Input;
 use super::lines::{text, unreadable};
 
-/// A last row that no file has. If it ends up in a cell, a quote was not closed, which the parser does not report.
+/// A sentinel row that is appended to the input. If it ends up inside a cell, a quote was not closed, which the parser
+/// does not report.
 const END: &str = "\0";
 const QUOTE_REMEDY: &str = "if quotes are ordinary text in this file, add --no-quotes";
 
 /// The rows that are not empty.
 pub struct Rows {
     parser: csv::Reader<Decoded>,
-    /// The lines of the skipped rows that have cells, unlike blank lines.
+    /// The line numbers of the rows that were skipped because all their cells are empty. Blank lines are not included.
     empty: Vec<usize>,
     /// The lines of the rows with a cell that could also be several rows.
     merged: Vec<usize>,
@@ -72,7 +73,7 @@ impl Rows {
         self.parser.get_ref().is_padded
     }
 
-    /// About the rows that have been read.
+    /// Warnings about the rows that have been read so far.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let merged = format!("quotes join lines that look like rows into one cell; {QUOTE_REMEDY}");
         [(&self.empty, "a row of empty cells is skipped".to_owned()), (&self.merged, merged)]

@@ -34,11 +34,11 @@ pub struct Schemas<'a> {
     copies: Option<Result<Option<Copies<'a>>, String>>,
     /// Whether copies keep their schema IDs without a check.
     keeps_ids: bool,
-    /// Whether the registry is asked about bytes that were not decoded. That ends at its first error.
+    /// Whether the registry is consulted for bytes that were not decoded. The registry's first error turns this off.
     checks_undecoded: bool,
     /// The source topics and IDs of copies whose originals are in this cluster.
     local_ids: BTreeSet<(Option<String>, SchemaId)>,
-    /// Those of copies that keep their IDs although their meaning is unknown.
+    /// The source topics and IDs of copies that keep their IDs although their meaning is unknown.
     unchecked_ids: BTreeSet<(Option<String>, SchemaId)>,
     has_changed_type: bool,
 }
@@ -86,7 +86,8 @@ impl<'a> Schemas<'a> {
         self.encoder.as_ref()?.schema(part).map(|(_, schema)| schema)
     }
 
-    /// For a user who may not ask the brokers for their registry. The topic's records are then the only evidence.
+    /// Continues without a registry, for a user who is not permitted to look it up on the brokers. The topic's records
+    /// are then the only evidence of whether the topic uses schemas.
     async fn go_without_registry(&self) -> Result<(), Failure> {
         let topic = &self.arguments.topic;
         let why = "you may not look up the cluster's schema registry (DescribeConfigs on the cluster)";

@@ -129,7 +129,8 @@ impl Table {
     }
 }
 
-/// Whether a flag or the schema names a column, or all names are words and one is above numbers or booleans.
+/// Whether the first row is clearly a header: a flag or the schema names one of its columns, or all names are words and
+/// at least one column contains numbers or booleans.
 fn is_evident_header(columns: &[Column], reader: &Reader) -> bool {
     let is_word = |name: &str| {
         name.starts_with(|it: char| it.is_alphabetic() || it == '_')
@@ -226,12 +227,12 @@ fn is_sum(row: &StringRecord) -> bool {
 struct Column {
     index: usize,
     name: String,
-    /// By a flag or by the schema.
+    /// Whether a flag or the schema declares the column as text.
     is_text: bool,
     /// Whether all cells so far are empty or numbers in some notation.
     are_numbers: bool,
     are_booleans: bool,
-    /// The line and text of the first number that needs a decimal mark, or the other one, to be read.
+    /// The line and text of the first number that can be parsed only with a different decimal mark setting.
     localized: Option<(usize, String)>,
     /// The same for a number such as 1.234, as long as no other cell shows that the point is a decimal mark.
     like_thousands: Option<(usize, String)>,
@@ -240,7 +241,7 @@ struct Column {
     surplus_of_numbers: i64,
     /// The first cell that is no number.
     other: Option<(usize, String)>,
-    /// Whether a cell such as 0150 shows that the digits are no numbers.
+    /// Whether a cell such as 0150 shows that the column holds codes rather than numbers.
     has_codes: bool,
     /// The most digits of an integer with a plus.
     digits_after_plus: usize,

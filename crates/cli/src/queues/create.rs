@@ -183,7 +183,8 @@ async fn configure_group(client: &Client, arguments: &Create, kept_topics: Strin
     }
 }
 
-/// Brokers name the setting that they reject, which the user has not typed, and its limit without a value.
+/// Rewrites a broker's rejection in terms of the flag that the user typed. The broker's message names only the setting,
+/// and names the limit without giving its value.
 pub async fn name_flag(client: &Client, queue: &str, failure: Failure) -> Failure {
     let flags = [
         (group::SHARE_DELIVERY_COUNT_LIMIT.name(), "--attempts"),

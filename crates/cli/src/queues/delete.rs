@@ -40,14 +40,16 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
     confirm(arguments.yes, &question)?;
     // A worker may have started while the question was open.
     lookup::find(client, name).await?.iter().try_for_each(check_inactive)?;
-    // Without the group, the finished jobs of a topic that cannot be deleted would run again.
+    // Delete the topics first. If the group were gone and a topic could not be deleted, the topic's finished jobs would
+    // run again.
     for topic in &topics {
         let failed = |why| Failure::Message(format!("cannot delete topic {topic}, so the queue is kept: {why}"));
         client.delete_topic(topic).await.map_err(failed)?;
         format.done("Deleted", "topic", topic);
     }
     delete_group(client, name).await?;
-    // While the dead letters exist, a new queue of this name must not redrive them again.
+    // Keep the redrive progress while the dead letters exist, so that a new queue of this name does not redrive them
+    // again.
     if topics.iter().any(|topic| Some(&**topic) == queue.dead_letter_topic()) {
         delete_group(client, &queue.redrive_group()).await?;
         match client.delete_group(&queue.journal_group()).await {

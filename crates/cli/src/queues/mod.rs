@@ -1,5 +1,5 @@
-//! `raftsman queues`. A queue is a share group with its settings and topics. The crate `queues` has what the
-//! console shares.
+//! `raftsman queues`. A queue is a share group with its settings and topics. The code that this command shares with the
+//! console is in the crate `queues`.
 
 mod alter;
 mod create;

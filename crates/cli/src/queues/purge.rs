@@ -13,7 +13,7 @@ use serde_json::json;
 use super::lookup::{find, no_such_job, one_job};
 use crate::groups::lookup::check_inactive;
 
-/// Bounds the wait for the question if there are very many dead letters.
+/// Limits how long counting delays the confirmation prompt if there are very many dead letters.
 const MAX_COUNT_READS: usize = 400;
 
 #[derive(Debug, Args)]
@@ -44,7 +44,7 @@ impl Purge {
     }
 }
 
-/// Jobs that arrive while the question is open are kept.
+/// Jobs that arrive while the confirmation prompt is shown are kept.
 pub async fn purge(client: &Client, arguments: &Purge, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.queue;
     let queue = find(client, name).await?;

@@ -56,7 +56,7 @@ pub fn describe(json: &str) -> Layout {
     if is_plain { Layout::Plain(layout) } else { Layout::Described(layout) }
 }
 
-/// The same for any order and spelling of the names.
+/// A hash of the member names that does not depend on their order or spelling.
 fn hash_names(json: &str) -> String {
     let names = tokens(json).filter(|range| json[range.end..].trim_start().starts_with(':'));
     let sum = names.map(|range| crc32(canonical(&json[range]).as_bytes())).fold(0, u32::wrapping_add);
@@ -75,7 +75,7 @@ pub fn apply(layout: &str, json: &str) -> Option<String> {
         let range = unused.get_mut(*order.get(position)?)?.take()?;
         next = position + 1;
         let token = &json[range];
-        // Tools do not pad a fraction, so the user has typed it.
+        // Tools do not add trailing zeros to a fraction, so the user has typed these zeros, and they are kept.
         let is_padded =
             token.contains('.') && token.ends_with('0') && !token.ends_with(".0") && !token.contains(['e', 'E']);
         if is_padded { Some(token.to_owned()) } else { respell(token, spelling) }

@@ -79,7 +79,8 @@ fn checksum(json: &str) -> u32 {
     crc32(canonical(json).as_bytes())
 }
 
-/// Whether the stored bytes are the JSON in this encoding. A checksum misses some edits, and any of the encoding.
+/// Whether the stored bytes decode to this JSON in this encoding. The checksum alone is not enough, because it misses
+/// some edits of the JSON, and all edits of the encoding.
 fn is_shown_as(stored: &[u8], encoding: &str, json: &str) -> bool {
     let shown = match encoding {
         "json" if !stored.contains(&0) => Some(as_json(stored).replace(['\n', '\r'], " ")),

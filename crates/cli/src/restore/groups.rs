@@ -58,8 +58,8 @@ impl Progress {
         }
     }
 
-    /// Drops the progress in records that the log had lost before the backup. The restored records keep their leader
-    /// epochs, and `epoch` is above them.
+    /// Drops the group's progress in records that the log had lost before the backup. The restored records keep their
+    /// leader epochs, and `epoch` is higher than all of those epochs.
     async fn truncate_to_log(
         &mut self,
         client: &Client,
@@ -91,7 +91,7 @@ pub(super) async fn restore_groups(restore: &Restore<'_>, restored: &[Plan]) {
                 Err(error) => error,
             };
             match error.code() {
-                // The members read the topic of the old name.
+                // The group's members are consuming the topic under its old name.
                 Some(ErrorCode::UnknownMemberId | ErrorCode::NonEmptyGroup) if restore.arguments.new_name.is_some() => {
                     say!("The {what} {group} has members, so it gets no offsets for the new name");
                 }
@@ -110,7 +110,8 @@ pub(super) async fn restore_groups(restore: &Restore<'_>, restored: &[Plan]) {
     }
 }
 
-/// By group, under the topics' new names, and no further than the restored records.
+/// The offsets in the backup by group. They use the topics' new names, and are capped at the end of the restored
+/// records.
 async fn offsets_in_backup(
     restore: &Restore<'_>,
     restored: &[Plan],

@@ -59,9 +59,10 @@ impl Plan {
         })
     }
 
-    /// The ids that the topic may get, the same in every run. A later one is taken if the topic was
-    /// restored before and deleted again. A restore as of another time is another topic. So is one from
-    /// an incomplete copy, which a later run must not report as restored.
+    /// The candidate IDs for the restored topic, which are the same in every run. A later candidate is used if the
+    /// topic was restored before and then deleted. A restore with a different `--as-of` time gets different IDs. A
+    /// restore from an incomplete copy also gets different IDs, so that a later run does not report the topic as
+    /// restored.
     pub(super) fn ids(&self, cluster_id: &str, as_of: Option<i64>) -> impl Iterator<Item = TopicId> {
         const MAX_ATTEMPTS: usize = 32;
         let suffix = if self.is_complete { "" } else { "/incomplete" };

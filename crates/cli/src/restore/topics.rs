@@ -132,13 +132,13 @@ async fn restore_topic(
     Ok(())
 }
 
-/// Also learns, before anything is copied, whether the cluster would reject the topic.
+/// Finds an unused topic ID. This also detects, before anything is copied, whether the cluster would reject the topic.
 async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure> {
     let mut reason = String::new();
     for id in plan.ids(&restore.target.cluster_id, restore.arguments.as_of) {
         match restore.client.create_topic(&plan.request(id, restore.target.brokers), true).await {
             Ok(()) => return Ok(id),
-            // A used ID has no error code of its own. Any other cause rejects all IDs.
+            // An ID that is in use has no error code of its own. If the error has another cause, every ID is rejected.
             Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => reason = error.to_string(),
             Err(error) => return Err(error.into()),
         }

@@ -21,7 +21,7 @@ use serde_json::json;
 
 use remote::{Destination, RegistryArguments};
 
-/// The exit code if there is no response. It is also clap's, for wrong arguments.
+/// The exit code if the command fails without a result. clap uses the same code for invalid arguments.
 const NO_RESPONSE: u8 = 2;
 
 /// `raftsman schemas`.

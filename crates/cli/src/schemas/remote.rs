@@ -89,7 +89,7 @@ pub fn reference(text: &str) -> Result<Reference, &'static str> {
     Ok(Reference { name: name.to_owned(), subject: target.to_owned(), version: version(number)? })
 }
 
-/// A missing subject, version or id is a no.
+/// Maps a missing subject, version or ID to `None`, because that is a negative result rather than an error.
 pub fn unless_missing<T>(response: Result<T, RegistryError>) -> Result<Option<T>, Failure> {
     match response {
         Err(error) if error.is_missing() => {
@@ -324,7 +324,7 @@ fn reject(path: &Path, why: &str, output: Output) {
     print_verdict(path, false, why, output);
 }
 
-/// An incompatible or invalid schema is a no.
+/// Maps an incompatible or invalid schema to `None`, because that is a negative result rather than an error.
 fn unless_rejected<T>(path: &Path, response: Result<T, RegistryError>, output: Output) -> Result<Option<T>, Failure> {
     match response {
         Err(error) if error.code().is_some_and(|code| REJECTED_SCHEMA.contains(&code)) => {

@@ -21,7 +21,7 @@ pub const JAVA_CLIENT: &str = "admin.properties";
 pub const LIBRDKAFKA_CLIENT: &str = "admin.librdkafka.properties";
 pub const PASSWORD: &str = "admin.password";
 
-/// The least lifetime of an authority. Replacing it means a change on every client.
+/// The minimum lifetime of a CA. It is long, because replacing the CA requires a change on every client.
 pub const CA_DAYS: u32 = 3650;
 
 const SECRET: u32 = 0o600;
@@ -53,7 +53,7 @@ impl SecurityDirectory<'_> {
     pub fn create(&self, plan: &Plan, days: u32) -> Result<(), String> {
         plan.check()?;
         let random = |length| Alphanumeric.sample_string(&mut rand::rng(), length);
-        // The name tells the authorities of several clusters apart, in logs and in truststores.
+        // The random suffix distinguishes the CAs of different clusters in logs and in truststores.
         let name = format!("Raftsman authority {}", random(6));
         let authority =
             CertificateAuthority::create(&name, days_from_now(days.max(CA_DAYS))).map_err(|error| error.to_string())?;
@@ -93,7 +93,7 @@ impl SecurityDirectory<'_> {
         files.iter().try_for_each(|file| self.replace(file))
     }
 
-    /// The end of a certificate that is issued now. It does not outlive its authority.
+    /// The expiry time of a certificate that is issued now. A certificate never outlives its CA.
     pub fn expiry(&self, days: u32) -> Result<SystemTime, String> {
         Ok(days_from_now(days).end.min(self.authority()?.expires_at()))
     }
@@ -123,8 +123,8 @@ impl SecurityDirectory<'_> {
         paths.zip(files).try_for_each(|(path, file)| write(&path, file).map(drop).map_err(cannot_write(&path)))
     }
 
-    /// A running node sees the old file or the new one. The new one keeps owner and mode, which may
-    /// have been changed for the user of the node.
+    /// Replaces a file atomically, so that a running node sees either the old file or the new one. The new file keeps
+    /// the owner and mode of the old one, which may have been changed for the user that runs the node.
     fn replace(&self, file: &NewFile) -> Result<(), String> {
         let path = self.0.join(&file.name);
         let temporary = path.with_extension(format!("{}.new", std::process::id()));

@@ -20,7 +20,7 @@ pub fn node_directory(id: usize) -> String {
     format!("node-{id}")
 }
 
-/// The value of `initial.scram.users`. It checks the password, and does not reveal it.
+/// The value of `initial.scram.users`. The value can verify the password, but does not reveal it.
 pub fn initial_user(name: &str, password: &str) -> String {
     let (salt, iterations) = (new_salt(&mut rand::rng()), *SCRAM_ITERATIONS.start());
     let salted = salt_password(MECHANISM, password.as_bytes(), &salt, iterations);
@@ -92,7 +92,7 @@ super.users=User:{admin};User:CN={NODE_NAME}
     )
 }
 
-/// Properties for Java's clients and our tools. They include the authority, and so work anywhere.
+/// Properties for Java clients and our tools. They embed the CA certificate, so they work on any machine.
 pub fn java_client(plan: &Plan, password: &str, ca_pem: &str) -> String {
     let (servers, admin, mechanism) = (plan.bootstrap_servers(), &plan.admin, MECHANISM.name());
     let authority = ca_pem.lines().collect::<Vec<_>>().join(" \\\n  ");

@@ -144,7 +144,7 @@ impl LogInArguments {
         Ok(if self.plaintext || present == "SASL_PLAINTEXT" { "SASL_PLAINTEXT" } else { "SASL_SSL" })
     }
 
-    /// The flags, over those of the last login at the same issuer.
+    /// The provider options from the flags. Omitted flags keep their values from the last login at the same issuer.
     fn provider(&self, saved: Option<ProviderOptions>) -> Result<ProviderOptions, Failure> {
         let text = |flag: &Option<String>| flag.as_deref().map(|text| text.trim().to_owned());
         let issuer = text(&self.issuer);

@@ -155,8 +155,8 @@ fn table<'a>(topics: impl Iterator<Item = &'a DeletedTopic>) -> Table {
     table
 }
 
-/// Never guesses among several: the last one may be an empty topic that a client created by asking
-/// for the name.
+/// Chooses the deleted topic to recover. Never guesses if several have the name, because the most recent one may be an
+/// empty topic that a client's request created automatically.
 fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Result<&'a DeletedTopic, Failure> {
     let is_meant = |topic: &&DeletedTopic| topic.name == name && id.is_none_or(|id| topic.id.to_string() == id);
     match deleted.iter().filter(is_meant).collect::<Vec<_>>()[..] {
@@ -179,7 +179,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], name: &str, id: Option<&str>) -> Resu
 async fn undelete(client: &Client, topic: &DeletedTopic, name: &str, format: Format) -> Result<(), Failure> {
     let configs: BTreeMap<_, _> = TopicSource::Deleted(topic.id).to_entries().into_iter().collect();
     client.create_topic(&NewTopic { name: name.to_owned(), configs, ..NewTopic::default() }, false).await?;
-    // A broker may have given up its files a moment ago. It then never serves an empty partition.
+    // A broker may have just removed the topic's files. It then does not serve the partition, not even as an empty one.
     let partitions = (0..topic.partitions).map(|partition| TopicPartition { topic: name.into(), partition });
     if let Some(unserved) = describe_unserved(&client.unserved_partitions(partitions, WAIT_TIMEOUT).await) {
         return Err(Failure::Message(format!(

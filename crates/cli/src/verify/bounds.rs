@@ -75,7 +75,8 @@ impl Bounds {
         });
     }
 
-    /// The retention of the replicas that start last. `None` if they have got their records back.
+    /// The retention cutoff of the replicas with the highest log start offset. `None` if those replicas have since
+    /// recovered their earlier records.
     fn retention_cutoff_ms(&self) -> Option<i64> {
         let later = self.views.iter().filter(|(_, view)| view.start_offset >= self.common_start);
         later.map(|(_, view)| view.retention_cutoff_ms).max()

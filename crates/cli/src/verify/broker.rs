@@ -14,7 +14,8 @@ use super::replica::{ReplicaCheck, State};
 
 const REPLICAS_PER_REQUEST: usize = 500;
 pub const RETRY_BACKOFF: Duration = Duration::from_millis(200);
-/// A response takes at least as long as one segment: at worst the largest one, on a slow disk.
+/// The largest segment size that request timeouts allow for. A response takes at least as long as reading one segment,
+/// which in the worst case is the largest segment on a slow disk.
 const MAX_SEGMENT_BYTES: i64 = 2 << 30;
 const SLOW_DISK_BYTES_PER_SECOND: i64 = 10_000_000;
 

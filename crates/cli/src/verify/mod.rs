@@ -82,7 +82,8 @@ async fn verify(client: &Client, arguments: &Arguments, connection_flags: &str) 
         partition.compare_keys(&round, arguments.max_keys.get()).await;
     }
     progress.end();
-    // Unless it was named, a topic that was deleted meanwhile is no failure. Without a response, all replicas count.
+    // A topic that was deleted during the check is not a failure, unless the user named it. If this request fails, all
+    // replicas are reported.
     if let Ok(current) = client.describe_topics(None).await {
         let exists = |it: &ReplicaCheck| current.topics.get(&it.topic).is_some_and(|topic| topic.id == it.at.topic_id);
         partitions.retain(|partition| has_names || exists(&partition.replicas[0]));

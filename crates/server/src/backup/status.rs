@@ -24,14 +24,15 @@ impl BackupStatus {
         BackupStatus { conditions, node, overdue_after_ms, is_expected: false }
     }
 
-    /// Sets whether this broker takes part in backups, which a fenced broker does not.
+    /// Sets whether this broker is expected to take part in backups. A fenced broker is not.
     pub fn set_expected(&mut self, is_expected: bool) {
         if std::mem::replace(&mut self.is_expected, is_expected) != is_expected {
             self.restart();
         }
     }
 
-    /// Clears the condition, and schedules one that appears unless this is called again in time.
+    /// Clears the `BACKUP_FAILING` condition. If backups are expected, the condition is raised again unless this method
+    /// is called before the next backup is overdue.
     pub fn restart(&self) {
         self.conditions.clear(&BACKUP_FAILING, SUBJECT);
         if self.is_expected {

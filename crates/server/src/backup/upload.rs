@@ -58,7 +58,7 @@ pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
         } else if last_ms.load(Ordering::Relaxed) == 0 {
             last_ms.store(now().0, Ordering::Relaxed);
         }
-        // An image without this process's registration predates the process's start.
+        // If the image lacks this process's registration, the image is older than the process.
         let own = image.brokers.get(&health.node_id).filter(|own| own.broker_epoch == health.broker_epoch);
         let (Some(rank), Some(own), true) = (rank, own, health.in_contact) else { continue };
         let before = uploader.last;
@@ -128,8 +128,9 @@ impl Uploader<'_> {
         Ok(deleted?)
     }
 
-    /// Whether this broker's metadata belongs to the generation of a snapshot. In one metadata log,
-    /// every version from this broker's registration on contains that registration.
+    /// Whether this broker's metadata belongs to the same generation as the snapshot `name`. Within one metadata log,
+    /// every version since this broker registered contains its registration, so a later snapshot without the
+    /// registration comes from another log.
     async fn continues(
         &self,
         cluster_id: &str,

@@ -50,7 +50,7 @@ fn of_limit(node: i32, shortages: &[Shortage]) -> Option<Condition> {
         (named, others) => format!("rejects connections from {} and {} more", named.join(", "), others.len()),
     };
     let age = shortages.iter().map(|shortage| shortage.age).max()?;
-    // The other limits that reject an address are what the operator has chosen for it.
+    // Other limits also reject an address, but the operator has chosen those for that specific address.
     let is_general = matches!(limit, ConnectionLimit::PerAddress | ConnectionLimit::DerivedPerAddress);
     let fails = locks_out || (is_general && age >= MAX_REJECTION);
     let message = format!("listener {listener} of node {node} {effect}, because of {}", describe(*limit, listener));

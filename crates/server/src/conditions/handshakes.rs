@@ -9,7 +9,7 @@ use raftsman_net::{CertificateFailure, NetworkMetrics};
 use raftsman_types::listed;
 
 const MAX_NAMED_ADDRESSES: usize = 5;
-/// Per listener.
+/// The maximum number of failure reasons that are reported per listener.
 const MAX_REASONS: usize = 5;
 
 pub(crate) fn conditions(node: i32, metrics: &NetworkMetrics) -> Vec<Condition> {

@@ -1,5 +1,5 @@
 //! Reports the [conditions](raftsman_conditions) of a node's security, connections, settings and services. The crates
-//! that know them expose only their state.
+//! that implement these features only expose their state, and this module derives the conditions from it.
 
 pub(crate) mod certificates;
 pub(crate) mod connections;

@@ -1,4 +1,4 @@
-//! Samples the state that is a problem only if it lasts.
+//! Periodically samples states that are a problem only if they persist.
 
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_settings::{ConfigKey, ConfigUpdate, MissingProtection, Synonym, TopicConfig, node};
 use raftsman_types::BrokerId;
 
-/// Limits the work for the log while the metadata changes constantly.
+/// The minimum time between two checks for warnings to log. It limits the work while the metadata changes constantly.
 const MIN_LOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The settings that apply only when these internal topics are created.
@@ -27,7 +27,7 @@ const PARTITION_COUNTS: [(&str, &str); 3] = [
 struct StaticValues {
     node: i32,
     mistakes: Vec<Warning>,
-    /// The settings that have an effect and are no secrets.
+    /// The configured settings that have an effect and are not sensitive.
     given: Vec<Given>,
 }
 
@@ -37,7 +37,8 @@ struct Given {
     from: Source,
 }
 
-/// Reports the settings until the node stops. The log gets those that startup could not know of.
+/// Reports ineffective settings as conditions until the node stops. Also logs a warning for each setting that is
+/// ignored because of the metadata, which was not yet known at startup.
 pub(crate) async fn follow(conditions: &NodeConditions, config: &ServerConfig, metadata: MetadataCache) {
     let values = Arc::new(StaticValues::of(config));
     let mut images = metadata.subscribe();
@@ -103,7 +104,7 @@ impl StaticValues {
             );
             return (actual.to_string() != *value).then(|| ignored(why).with_remedy(remedy));
         }
-        // Sample files repeat many defaults, which nobody has chosen.
+        // Sample configuration files repeat many default values, so such a value is not a deliberate choice.
         if given.key.default == Some(value.as_str()) {
             return None;
         }

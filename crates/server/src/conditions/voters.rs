@@ -16,7 +16,7 @@ use raftsman_net::tick::sleep_until_tick;
 use crate::self_check::why_unreachable;
 
 const CONTROLLER_INTERVAL: Duration = Duration::from_secs(10);
-/// Longer, because a broker has to ask a controller.
+/// Longer than `CONTROLLER_INTERVAL`, because a broker has to request the quorum's members from a controller.
 const BROKER_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Returns only if the settings list no other controller.
@@ -73,7 +73,7 @@ impl AddressCheck<'_> {
     }
 
     async fn new_address(&mut self, listed: &VoterAddress, members: &[VoterAddress]) -> Option<String> {
-        // A replaced controller is briefly a member twice.
+        // After a controller is replaced, its node ID briefly appears twice among the members.
         let member = members.iter().rfind(|member| member.node_id == listed.node_id)?;
         let current = join_host_port(&member.host, member.port);
         if members.contains(listed) || self.aliases.contains(&current) {

@@ -24,7 +24,7 @@ use super::{TakeoverError, wire};
 use crate::node_security::NodeSecurity;
 
 const INTERVAL: Duration = Duration::from_millis(100);
-/// Longer, because Kafka may still listen at the address and logs each attempt.
+/// Longer than `INTERVAL`, because Kafka may still be listening at the address, and logs each connection attempt.
 const INTERVAL_AFTER_ERROR: Duration = Duration::from_millis(400);
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// How long an exiting controller keeps responding, so that all nodes receive its last verdict.

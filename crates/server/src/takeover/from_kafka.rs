@@ -24,7 +24,8 @@ use crate::node_security::NodeSecurity;
 /// How long a node that cannot participate searches for a cluster that has formed without it.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The locked directories of a node that belongs to Kafka, or has not joined a cluster since it did.
+/// The locked directories of a node that still belongs to Kafka, or that has been claimed from Kafka but has not joined
+/// a cluster yet.
 pub(crate) struct FromKafka {
     directories: NodeDirectories,
     cluster_id: String,
@@ -53,7 +54,7 @@ impl FromKafka {
         Ok(Some(FromKafka { cluster_id: directories.cluster_id(owner)?, directories, stage, store: None }))
     }
 
-    /// Whether [`FromKafka::find`] would find a takeover. Has its errors, but locks nothing.
+    /// Whether [`FromKafka::find`] would find a takeover. Returns the same errors as that function, but locks nothing.
     pub fn is_pending(config: &ServerConfig) -> Result<bool, TakeoverError> {
         let directories = NodeDirectories::read(config);
         Ok(FromKafka::stage(&directories, directories.owner()?)?.is_some())

@@ -116,7 +116,8 @@ impl ListenerCheck {
             let auth = own.cloned().map_or_else(|| trial_credentials(&config.settings, name, mechanism), Ok);
             let (auth, method) = match (auth, mechanism) {
                 (Ok(auth), _) => (auth, mechanism.to_string()),
-                // The metadata has only hashes of passwords. This user exists only in a copy of the image.
+                // The metadata has only password hashes, so the check authenticates as a temporary user. That user
+                // exists only in a copy of the image.
                 (Err(_), Mechanism::Scram(variant)) => {
                     let (user, iterations) = ("takeover-check", 4096);
                     let salted = salt_password(variant, user.as_bytes(), b"salt", iterations);

@@ -22,7 +22,7 @@ use super::{TakeoverError, kafka_log, node};
 use crate::bind::bind;
 use crate::node_security::NodeSecurity;
 
-/// How long a rolled-back node keeps reporting that to the controllers if none confirms it.
+/// How long a node keeps reporting its completed rollback to the controllers if no controller confirms the report.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Blocks until the directories belong to Kafka, and returns the oldest Kafka release that can start on them. With

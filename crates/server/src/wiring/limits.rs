@@ -3,8 +3,8 @@ use raftsman_config::Settings;
 use raftsman_metadata::NodeLimits;
 use raftsman_settings::node;
 
-/// Returns the limits on new partitions that this node reports to the active controller. A broker lowers the
-/// default partition budget by its other state.
+/// Returns the limits on new partitions that this node reports to the active controller. A broker later subtracts the
+/// memory that its other state uses from the default partition budget.
 pub(super) fn node_limits(settings: &Settings, memory_limit: Option<usize>) -> NodeLimits {
     let given = settings.get(node::PARTITIONS_MAX_BYTES).filter(|bytes| *bytes >= 0).map(i64::unsigned_abs);
     NodeLimits {

@@ -178,7 +178,8 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// A node that returns is tried last, because it may still be catching up.
+    /// Updates the registries to which connections are forwarded. A restarted node is tried last, because it may still
+    /// be catching up.
     fn route_registry(&self, index: usize, is_running: bool) {
         let address = self.nodes[index].layout().place.registry;
         self.registries.send_modify(|registries| {

@@ -87,7 +87,7 @@ fn read_lines(lines: &mpsc::Sender<String>) -> io::Result<()> {
         let length = input.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut line)?;
         if length == MAX_LINE_BYTES && !line.ends_with(b"\n") {
             input.skip_until(b'\n')?;
-            // No request is this long. An empty line is rejected too.
+            // No valid request is this long. Replace it with an empty line, which is rejected as well.
             line.clear();
         }
         if length == 0 || lines.blocking_send(String::from_utf8_lossy(&line).into_owned()).is_err() {

@@ -128,7 +128,8 @@ fn is_marked(directory: &Path) -> bool {
     })
 }
 
-/// The directory with which a running janitor is going to remove this path. The path need not exist yet.
+/// Returns the temporary cluster's directory that contains `path`, if a running janitor is going to remove that
+/// directory. The path need not exist yet.
 pub fn temporary_directory_of(path: &Path) -> Option<PathBuf> {
     let is_locked = |directory: &Path| {
         let lock = File::open(directory.join(LOCK_FILE));
