@@ -73,7 +73,7 @@ impl Incident {
         }
     }
 
-    /// The event, if the node warns of this incident for a while.
+    /// Returns the `Trouble` to record for this incident, if the incident causes a temporary health warning.
     pub fn trouble(&self) -> Option<Trouble> {
         match self {
             Incident::Truncated { committed: true, .. } => Some(Trouble::RecordsDropped),
@@ -83,11 +83,13 @@ impl Incident {
         }
     }
 
-    /// Identifies the failure of an operation that is retried.
+    /// If this incident is the failure of a retried operation, returns the key by which `LastingCauses` recognizes a
+    /// repetition of the failure.
     fn lasting_cause(&self, partitions: usize) -> Option<String> {
         match self {
             Incident::IsrChangeUnconfirmed(_) | Incident::RemoteChangeUnconfirmed(_) => Some(format!("{self:?}")),
-            // One unreadable object must not hide an outage of the whole object storage.
+            // Include the number of partitions in the key, so that one unreadable object does not suppress the log line
+            // about an outage of the whole object storage.
             Incident::CopyFailed | Incident::RemoteReadFailed => Some(format!("{self:?} {partitions}")),
             _ => None,
         }
@@ -187,7 +189,7 @@ struct IncidentCount {
     count: usize,
     /// The partitions that are already included in `count`, so that a repeated incident counts each partition once.
     counted: BTreeSet<TopicIdPartition>,
-    /// Each text with its partition, if that is in `counted`.
+    /// The examples for the log line. Each has its text, and its partition if that partition is in `counted`.
     examples: Vec<(Option<TopicIdPartition>, String)>,
     first: MonotonicTime,
     last: MonotonicTime,

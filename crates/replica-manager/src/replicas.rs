@@ -27,7 +27,8 @@ use crate::partition::serving::Certainty;
 use crate::subscriptions::spread::{stream_count, stream_of};
 use crate::troubles::Trouble;
 
-/// The parts of the replica manager. A step that needs few of them takes only those.
+/// The parts of the replica manager. A function that needs only a few parts takes those as parameters, instead of the
+/// whole struct.
 pub(crate) struct Replicas {
     pub core: Arc<Core>,
     pub directories: LogDirectories,

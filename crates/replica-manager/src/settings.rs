@@ -86,8 +86,9 @@ impl TopicSettings {
     /// Validates a client's records and returns them as one batch. The batch is recompressed or converted if the
     /// topic's settings or a legacy format require it.
     ///
-    /// A timestamp may follow the majority's time (`now`) or this node's `own`. Either can be the wrong one: after a
-    /// machine has slept, the majority's time is outdated for a moment.
+    /// A record's timestamp is accepted if it is valid relative to either the time of the majority of nodes (`now`) or
+    /// this node's clock (`own`). Either time can be wrong. For example, after a machine has been suspended, the
+    /// majority's time is briefly outdated.
     pub fn validate(
         &self,
         records: &Bytes,
@@ -203,7 +204,8 @@ fn log_config(settings: &TopicConfig) -> LogConfig {
         max_compaction_lag_ms: settings.max_compaction_lag_ms,
         delete_retention_ms: settings.delete_retention_ms,
         file_delete_delay_ms: settings.file_delete_delay_ms,
-        // Only tests have smaller segments, through `internal.segment.bytes`, and they should get snapshots too.
+        // Use a smaller snapshot interval for segments below 1 MiB, so that their logs get recovery snapshots too. Only
+        // tests have such segments, through `internal.segment.bytes`.
         recovery_snapshot_bytes: match settings.segment_bytes.max(1) as u64 {
             tiny @ ..0x10_0000 => tiny / 4,
             _ => LogConfig::default().recovery_snapshot_bytes,

@@ -18,7 +18,7 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) enum Trouble {
     OutOfFiles,
     IsrChangeFailed,
-    /// The leader holds back records for this follower.
+    /// The leader is throttling replication to this follower.
     Throttled(BrokerId),
     RemoteReadFailed,
     CopyFailed,
@@ -64,7 +64,7 @@ pub(crate) struct Streak {
     until: MonotonicTime,
     /// The cause of the last occurrence.
     pub detail: String,
-    /// The affected partitions, if they may be missing from the metadata.
+    /// The names of the affected partitions. Used for troubles whose partitions may be missing from the metadata.
     pub names: BTreeSet<TopicPartition>,
 }
 
@@ -85,7 +85,8 @@ impl Troubles {
         self.record_attempt(now..now, trouble, at, detail);
     }
 
-    /// Records a failed attempt. If it took long, the streak lasts longer, because the next attempt probably will too.
+    /// Records a failed attempt. The streak is extended by the attempt's duration, because the next attempt will
+    /// probably take as long to fail.
     pub fn record_attempt(
         &self,
         attempt: std::ops::Range<MonotonicTime>,

@@ -22,7 +22,8 @@ use crate::wakes::HeldWakes;
 pub(crate) const TICK: Duration = Duration::from_millis(100);
 /// How long a retention check is postponed while deletion is suspended, for example without controller contact.
 const RETENTION_RETRY: Duration = Duration::from_secs(1);
-/// If every response of the controller is late, each one is followed by another loss of contact.
+/// The minimum time between two warnings about lost controller contact. If all of the controller's responses are late,
+/// contact is lost again after each response, and each loss would otherwise be logged.
 const CONTACT_WARNING_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct Housekeeping {
@@ -182,8 +183,9 @@ fn record_progress(core: &Core) {
     *core.housekeeping_progress.lock() = Some(core.now());
 }
 
-/// Applies retention to the replicas in full log directories, because writes would fail until the next retention check.
-/// Does nothing if the operator has made those checks rarer, which is a way to keep records.
+/// Applies retention to the replicas in full log directories, because writes would otherwise fail until the next
+/// retention check. Does nothing if the operator has raised `log.retention.check.interval.ms` above its default,
+/// because operators do that to keep records.
 fn apply_retention_if_full(inner: &Replicas) {
     let core = &inner.core;
     let is_any_full = inner.directories.iter().any(|directory| directory.is_full());

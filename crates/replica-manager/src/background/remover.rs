@@ -7,7 +7,7 @@ use crate::troubles::Trouble;
 /// Removes some files. Returns false if none are due.
 pub(crate) fn step(core: &Core, directory: &Directory) -> bool {
     let report = |RetriedRemoval { at, error }| match error {
-        // The offline directory is reported instead.
+        // Do not report a failed removal in an offline directory, because the directory itself is already reported.
         Some(_) if directory.is_offline() => {}
         Some(error) => core.troubles.record(core.now(), Trouble::RemovalFailed, Some(at), error),
         None => core.troubles.clear(Trouble::RemovalFailed, Some(at)),

@@ -91,7 +91,8 @@ impl WriteBehind {
         (logs.unwritten.len(), logs.unsynced.len())
     }
 
-    /// Whether the other journal file fills so fast that it would be more than half full when all logs are written.
+    /// Whether this rotation is too slow. That is the case if the active journal file, which takes the new appends,
+    /// would be more than half full by the time the rotation has written all logs.
     fn is_behind(&self) -> bool {
         let written = self.log_count - self.remaining().0 + MAX_STEP_LOGS;
         (written as f64) < 2.0 * self.directory.files.journal().fill() * self.log_count as f64

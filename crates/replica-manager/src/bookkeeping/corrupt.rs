@@ -30,8 +30,8 @@ pub(crate) enum OpenFailure {
     /// The files are intact, but contain messages of format 0 or 1 that cannot be converted. Such files are kept when
     /// the replica is copied from its leader again.
     LegacyFormat,
-    /// A read has failed, which may pass. Unless the partition has another replica, the broker does not report this one
-    /// as lost, and keeps trying to open it.
+    /// A read has failed, and the error may be transient. If this is the partition's only replica, the broker does not
+    /// report the replica as lost, and keeps trying to open it.
     Unreadable(Reopening),
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct Reopening {
     pub error: LogError,
     pub due: MonotonicTime,
     pub backoff: Duration,
-    /// Where every attempt keeps the batches that its recovery truncates.
+    /// The quarantine path for the batches that log recovery truncates. All attempts to open the replica use this path.
     pub quarantine: PathBuf,
 }
 
@@ -70,7 +70,7 @@ impl CorruptReplicas {
         self.0.lock().contains_key(&at)
     }
 
-    /// Returns the replica of another partition than `at` that occupies `path`.
+    /// Returns the corrupt replica that occupies `path`, if that replica belongs to a partition other than `at`.
     pub fn other_at_path(&self, at: TopicIdPartition, path: &Path) -> Option<(TopicIdPartition, CorruptReplica)> {
         let corrupt = self.0.lock();
         let in_the_way = corrupt.iter().find(|(other, replica)| **other != at && replica.path == *path);
@@ -120,8 +120,8 @@ impl CorruptReplicas {
         self.0.lock().remove(&at);
     }
 
-    /// Forgets a replica if `remove_files` succeeds, which runs under the lock. Returns whether the replica is gone,
-    /// or was never in the set.
+    /// Calls `remove_files` under the lock, and forgets the replica if that call succeeds. Returns true if the replica
+    /// was forgotten or was not in the set.
     pub fn discard(&self, at: TopicIdPartition, remove_files: impl FnOnce(&CorruptReplica) -> bool) -> bool {
         let mut corrupt = self.0.lock();
         let is_gone = corrupt.get(&at).is_none_or(remove_files);
@@ -145,8 +145,8 @@ impl CorruptReplicas {
         corrupt.values().filter(|replica| replica.reopening().is_some()).map(|replica| replica.name.clone()).collect()
     }
 
-    /// Stops waiting for an unreadable replica, so that it is copied from its leader. Returns whether it was
-    /// unreadable.
+    /// Marks an unreadable replica as corrupt, so that the broker stops trying to open it and copies it from its leader
+    /// instead. Returns whether the replica was unreadable.
     pub fn treat_as_corrupt(&self, at: TopicIdPartition) -> bool {
         let mut corrupt = self.0.lock();
         let Some(replica) = corrupt.get_mut(&at).filter(|replica| replica.reopening().is_some()) else { return false };

@@ -252,7 +252,8 @@ fn pause_if_other_works(core: &Core, [hung, other]: &[Arc<Directory>; 2]) {
     hung.is_compared.store(false, Ordering::Release);
 }
 
-/// Unless the controller has recorded the directory as offline, it would take a new registration for a retry.
+/// Whether the metadata shows that the controller has recorded the reopened directory as offline. Until then, the
+/// controller would treat a new registration as a retry of the previous one.
 fn is_recorded_offline(core: &Core, found: &FoundReplicas) -> bool {
     let id = found.directories[0].id;
     core.current_image().is_some_and(|image| image.broker(core.me()).is_some_and(|it| !it.directories.contains(&id)))

@@ -33,9 +33,10 @@ impl LagScans {
         (found.scanned.is_final || found.end == end).then_some(found.scanned)
     }
 
-    /// Returns an outdated scan of this position, or else the timestamp of the nearest earlier one. A scan that starts
-    /// more than a tenth of the unread offsets earlier is not used, because its old timestamp would make a consumer
-    /// that has caught up appear to lag.
+    /// Estimates a scan from the cache. Returns an outdated scan of this position if there is one, or else the
+    /// timestamp from the scan of the nearest earlier position. A scan is not used if its distance from this position
+    /// exceeds a tenth of the unread offsets, because its old timestamp would make a consumer that has caught up appear
+    /// to lag.
     pub fn estimate(&self, (at, offset): Position, end: Offset) -> Option<ScannedLag> {
         let earliest = offset.saturating_sub((end - offset).max(0) / 10);
         let known = self.0.lock();
@@ -46,7 +47,8 @@ impl LagScans {
     pub fn put(&self, position: Position, end: Offset, scanned: ScannedLag, now: MonotonicTime) {
         let mut known = self.0.lock();
         if known.len() >= MAX_SCANS {
-            // Most entries belong to offsets that their consumers have passed.
+            // Clear the whole cache when it is full. Most entries are for offsets that their consumers have already
+            // passed.
             known.clear();
         }
         known.insert(position, KnownScan { scanned, end, asked: now });

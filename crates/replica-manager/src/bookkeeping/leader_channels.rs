@@ -9,17 +9,17 @@ use raftsman_net::{KeepAlive, Security};
 use raftsman_types::BrokerId;
 use tonic::transport::{Channel, Error};
 
-/// Longer than usual scrape intervals.
+/// A channel that is unused for this long is dropped. This is longer than usual metrics scrape intervals.
 const MAX_IDLE: Duration = Duration::from_secs(600);
 const SILENCE_LIMIT: Duration = Duration::from_secs(5);
-/// The leader pings more often, so this side normally does not.
+/// The keepalive ping interval. The leader pings more often than this, so this broker normally sends no pings.
 const PING_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(crate) struct LeaderChannels(Mutex<BTreeMap<(BrokerId, String), (Channel, Instant)>>);
 
 impl LeaderChannels {
-    /// The channel connects on first use, and again after a failure.
+    /// Returns the channel to `leader`. The channel connects on first use, and again after a failure.
     pub fn get(&self, leader: BrokerId, address: String, security: &Security) -> Result<Channel, Error> {
         let (mut channels, now, key) = (self.0.lock(), Instant::now(), (leader, address));
         channels.retain(|_, (_, used_at)| now - *used_at < MAX_IDLE);

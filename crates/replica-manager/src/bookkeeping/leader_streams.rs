@@ -14,14 +14,15 @@ use crate::subscriptions::fetch_state::LeaderAddress;
 pub(crate) struct LeaderStreams {
     /// The replication streams to leaders, keyed by leader and fetcher index.
     streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
-    /// Locked before `streams`.
+    /// Lock order: `peers` is locked before `streams`.
     peers: Mutex<WatchedPeers>,
 }
 
 #[derive(Default)]
 struct WatchedPeers {
     unrelated: BTreeSet<BrokerId>,
-    /// Whether the active controller takes any missing stream for a fault, as in release 0.4.0.
+    /// Whether this broker keeps a stream to every other broker. That is needed if the active controller treats any
+    /// missing stream as a fault, as release 0.4.0 does.
     watches_all: bool,
 }
 
@@ -88,7 +89,8 @@ impl LeaderStreams {
         }
     }
 
-    /// Call this under the `publishing` lock, so that no partition is added to a stream meanwhile.
+    /// Closes the streams that have no partitions and lead to unwatched peers. Call this under the `publishing` lock,
+    /// so that no partition is added to a stream meanwhile.
     pub fn close_unwatched(&self) {
         let peers = self.peers.lock();
         let mut streams = self.streams.lock();
@@ -103,7 +105,8 @@ impl LeaderStreams {
         let mut worst = BTreeMap::new();
         for stream in streams {
             if !is_in_contact {
-                // After an outage of the whole network, the first heartbeat can be faster than the streams.
+                // Forget the failures that occur without controller contact. After an outage of the whole network, the
+                // first heartbeat can succeed before the streams have reconnected, and would report them as broken.
                 stream.forget_failures();
             }
             if let Some((epoch, reachability)) = stream.reachability(core.now()) {
@@ -122,7 +125,7 @@ impl LeaderStreams {
         self.peers.lock().unwatched().clone()
     }
 
-    /// Call [`update`](Self::update) afterwards.
+    /// Sets the peers that are unrelated to this broker. Call [`update`](Self::update) afterwards.
     pub fn set_unrelated_peers(&self, unrelated: BTreeSet<BrokerId>) {
         self.peers.lock().unrelated = unrelated;
     }

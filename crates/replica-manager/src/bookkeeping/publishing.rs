@@ -11,7 +11,8 @@ pub(crate) struct PublishState {
     /// Whether the log directories have been checked for missing and stray replicas since this broker registered.
     disks_inspected: bool,
     was_ever_registered: bool,
-    /// The broker epoch in which a log directory has resumed, until the disks are inspected. No image is applied in it.
+    /// The broker epoch in which a log directory has resumed. No metadata image is applied in that epoch. The field is
+    /// cleared when the disks are next inspected.
     resumed_in: Option<BrokerEpoch>,
     /// The newest image, if it was not applied because it lacks this broker's registration.
     held_back: Option<Arc<MetadataImage>>,
@@ -36,7 +37,7 @@ impl PublishState {
         self.stopped
     }
 
-    /// Returns false if the replicas were stopped before.
+    /// Marks the replicas as stopped. Returns false if they were already stopped.
     pub fn stop(&mut self) -> bool {
         !std::mem::replace(&mut self.stopped, true)
     }

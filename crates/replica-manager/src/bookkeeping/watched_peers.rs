@@ -13,7 +13,9 @@ const NEIGHBORS: usize = 3;
 /// The coordinators of these topics exchange requests with the leaders of all partitions.
 const HUB_TOPICS: [&str; 2] = ["__transaction_state", "__share_group_state"];
 
-/// Returns the unfenced brokers that `me` has nothing to do with.
+/// Returns the unfenced brokers that are unrelated to `me`. A broker is related if it shares a partition with `me`, is
+/// a neighbor in the ring, or runs a release that expects all peers to connect. A broker with a replica of one of the
+/// `HUB_TOPICS` is related to all brokers.
 pub(crate) fn unrelated(
     image: &MetadataImage,
     me: BrokerId,

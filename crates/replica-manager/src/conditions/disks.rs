@@ -18,7 +18,8 @@ use crate::replicas::Replicas;
 
 /// A disk is reported as hung once a write or a flush has waited for this long.
 pub const MIN_HUNG_TIME: Duration = Duration::from_secs(10);
-/// The same for reads, and for background work, whose calls can sync a whole busy volume.
+/// Like `MIN_HUNG_TIME`, for reads and background work. The limit is higher because one background call can sync a
+/// whole busy volume.
 const MIN_BACKGROUND_HUNG_TIME: Duration = Duration::from_secs(20);
 /// Housekeeping or a removal is reported as blocked after this long without progress. Removing large files can take seconds.
 const MIN_HOUSEKEEPING_BLOCKED_TIME: Duration = Duration::from_secs(60);
@@ -27,7 +28,7 @@ pub(super) fn directory_name(path: &Path, node: BrokerId) -> String {
     format!("{} of node {node}", absolute(path).display())
 }
 
-/// Scripts parse these messages.
+/// Returns a condition for each full or failed log directory. Scripts parse the messages of these conditions.
 pub(crate) fn full_and_failed(replicas: &Replicas) -> Vec<Condition> {
     let name = |path: &Path| directory_name(path, replicas.core.me());
     let offline = replicas.directories.iter().filter(|it| it.is_offline()).map(|it| &it.path);
@@ -42,7 +43,8 @@ pub(crate) fn full_and_failed(replicas: &Replicas) -> Vec<Condition> {
 
 pub(crate) fn missing(replicas: &Replicas, image: &MetadataImage) -> Option<Condition> {
     let me = replicas.core.me();
-    // A failed directory is reported as such, and its ID may be unknown.
+    // Report nothing while a directory is offline. A failed directory has its own condition, and it could be mistaken
+    // for a missing one because its ID may be unknown.
     if replicas.directories.offline_count() > 0 {
         return None;
     }
@@ -72,7 +74,7 @@ pub(crate) fn hung(replicas: &Replicas, awake_for: Duration, is_fenced: bool) ->
     if hung.is_empty() { Vec::from_iter(blocked_cleanup(replicas, awake_for)) } else { hung }
 }
 
-/// Finds the hung calls that no disk times, such as the removal of a file.
+/// Detects blocked housekeeping and blocked file removals. These can hang in calls that `DiskWatch` does not time.
 fn blocked_cleanup(replicas: &Replicas, awake_for: Duration) -> Option<Condition> {
     let core = &replicas.core;
     let housekeeping = ("retention and checkpoints", *core.housekeeping_progress.lock());
@@ -87,7 +89,8 @@ fn blocked_cleanup(replicas: &Replicas, awake_for: Duration) -> Option<Condition
     })
 }
 
-/// A shorter stall is reported only if it has fenced the broker, which fails the check anyway.
+/// Describes how a disk is hung, or returns `None` if it is not. A stall below the hung thresholds is reported only if
+/// it has fenced the broker, because a fenced broker fails the health check anyway.
 fn symptom(waits: DiskWaits, awake_for: Duration, is_fenced: bool) -> Option<String> {
     let acknowledged = waits.acknowledged.min(awake_for);
     let background = waits.background.min(awake_for);

@@ -40,7 +40,8 @@ pub(crate) fn check(replicas: &Replicas) -> Vec<Condition> {
     affected.iter().filter_map(|(problem, partitions)| describe(me, problem, partitions)).chain(filling).collect()
 }
 
-/// A volume that other programs fill is not reported, because that is normal on a developer's machine.
+/// Whether the logs are filling up the volume. A volume that is mostly filled by other programs is not reported,
+/// because that is normal on a developer's machine.
 fn is_filling(total_bytes: u64, free_bytes: u64, stored_bytes: u64) -> bool {
     free_bytes < total_bytes / 10 && stored_bytes >= total_bytes / 4
 }

@@ -15,7 +15,8 @@ fn name_of(image: &MetadataImage, at: TopicIdPartition) -> Option<TopicPartition
     Some(TopicPartition { topic: image.topic(at.topic_id)?.name.clone(), partition: at.partition })
 }
 
-/// One condition for all `partitions`, or `None` if there are none. `message` gets their number and first names.
+/// Returns one condition for all `partitions`, or `None` if there are none. `message` is called with a text that has
+/// the number of partitions and the names of the first few.
 fn of_partitions(
     kind: &'static Kind,
     partitions: &[TopicPartition],

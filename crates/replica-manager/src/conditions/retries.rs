@@ -17,9 +17,9 @@ use crate::troubles::{Streak, Streaks, Trouble, Troubles};
 
 /// How long an operation that is retried quickly has to fail before it is reported.
 const MIN_FAILING_TIME: Duration = Duration::from_secs(5);
-/// The same for ISR changes, which fail during each election of a controller.
+/// Like `MIN_FAILING_TIME`, for ISR changes. The limit is higher because they fail during each controller election.
 const MIN_ISR_FAILING_TIME: Duration = Duration::from_secs(15);
-/// A partition's backup is late if its upload takes two intervals and this long.
+/// A partition's backup is late if its upload takes twice `backup.interval.ms` plus this grace period.
 const BACKUP_GRACE: Duration = Duration::from_secs(30);
 /// The uploads of a tiered partition are late if they have not caught up for this long.
 const MAX_TIERING_TIME: Duration = Duration::from_secs(900);
@@ -160,7 +160,8 @@ impl Report<'_> {
         Some(Condition::new(kind, message(&streak.detail)).aged(self.now.since(streak.since)))
     }
 
-    /// `message` gets the partitions, and the first one's cause.
+    /// Returns one condition for the partitions of all streaks. `message` is called with a text that lists the
+    /// partitions, and with the cause of the first partition's trouble.
     fn of_partitions(&self, kind: &'static Kind, message: impl FnOnce(&str, &str) -> String) -> Option<Condition> {
         let existing = self.streaks.iter().filter_map(|(at, streak)| Some((name_of(self.image, (*at)?)?, streak)));
         let (names, streaks): (Vec<_>, Vec<_>) = existing.unzip();

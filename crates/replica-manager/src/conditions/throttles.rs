@@ -12,8 +12,8 @@ const SIDES: [ThrottledSide; 2] = [ThrottledSide::Leader, ThrottledSide::Followe
 const WHILE_REASSIGNING: &str =
     "Raise the rate well above the produce rate. Keep the throttle until the running reassignments have ended";
 
-/// Describes the throttles because of which `leader` holds back the records of `partitions` from `follower`. The new
-/// replicas of a reassignment are left out, because they are meant to be throttled.
+/// Describes the throttles that make `leader` delay sending the records of `partitions` to `follower`. Replicas that a
+/// reassignment is adding are left out, because they are meant to be throttled.
 pub(super) fn holding_back(
     image: &MetadataImage,
     leader: BrokerId,
@@ -73,7 +73,8 @@ fn has_own_rate(image: &MetadataImage, side: ThrottledSide, broker: BrokerId) ->
     image.config(&ConfigResource::broker(broker), side.rate().name()).is_some()
 }
 
-/// The command that removes the rate that applies to `broker`, and the other side's rate if it is set there too.
+/// Returns the command that removes the throttle rate of `side` that applies to `broker`. If the other side's rate is
+/// set on the same config resource, the command removes that rate too.
 fn removal(image: &MetadataImage, side: ThrottledSide, broker: BrokerId) -> String {
     let (resource, entity) = match has_own_rate(image, side, broker) {
         true => (ConfigResource::broker(broker), format!("--entity-name {broker}")),

@@ -17,7 +17,8 @@ use crate::replicas::Replicas;
 use crate::subscriptions::fetch_state::LeaderAddress;
 
 const MAX_POSITIONS_PER_REQUEST: usize = 10_000;
-/// Dividing the leader's time for file lookups by this number leaves none, because no timestamp is needed.
+/// The value of `parts` that disables the leader's timestamp lookups in log files, because replication lag needs no
+/// timestamps. The leader divides its time limit for those lookups by `parts`, so this value leaves it no time.
 const WITHOUT_LOOKUPS: u32 = u32::MAX;
 
 /// The lag of the replicas that do not lead, by topic name and partition. `None` if it is unknown.
@@ -64,7 +65,7 @@ async fn ask_leader(
     followers: Vec<Arc<Partition>>,
 ) -> Option<ReplicationLags> {
     let address = LeaderAddress::of(image, leader)?;
-    // A replica may be locked while it writes.
+    // Read the log end offsets on a blocking thread, because a replica's lock may be held during a disk write.
     let read_ends = move || Vec::from_iter(followers.iter().map(|replica| (replica.at, replica.log_end().end)));
     let ends: Vec<Position> = spawn_blocking(read_ends).await.ok()?;
     let mut lags = ReplicationLags::new();

@@ -41,7 +41,7 @@ const LATE_LOOKUPS: Duration = Duration::from_millis(500);
 /// A partition and the offsets to scan in it.
 type Unread = (TopicIdPartition, Range<Offset>);
 
-/// One measurement that is split into several calls to limit its memory.
+/// One consumer lag measurement that is split into several calls, to limit its memory use.
 pub struct LagSurvey {
     parts: u32,
     has_begun: bool,
@@ -54,8 +54,9 @@ impl LagSurvey {
         LagSurvey { parts: parts.try_into().unwrap_or(u32::MAX), has_begun: false, silent: BTreeSet::new() }
     }
 
-    /// Returns how many calls share their time limits with the next one. The first call has the groups in use, so its
-    /// time does not shrink with the number of old groups.
+    /// Begins the next call, and returns the number by which that call's time limits are divided. The first call gets
+    /// the full time limits, because it covers the active consumer groups. The time for those groups therefore does not
+    /// shrink as the number of old groups grows.
     fn begin_part(&mut self) -> u32 {
         if std::mem::replace(&mut self.has_begun, true) { self.parts } else { 1 }
     }

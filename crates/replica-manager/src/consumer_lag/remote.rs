@@ -32,7 +32,7 @@ pub(super) async fn ask(
     };
     let cause = match timeout(TIMEOUT, request).await {
         Ok(Ok(unread)) if unread.len() == positions.len() => {
-            // The address may have led to another node.
+            // If the response has no lag for any position, the address may have led to another node, so reconnect.
             if unread.iter().all(Option::is_none) {
                 channels.close(leader);
             }
@@ -40,7 +40,7 @@ pub(super) async fn ask(
         }
         Ok(Ok(unread)) => format!("it has reported {} of {} positions", unread.len(), positions.len()),
         Ok(Err(status)) => status.to_string(),
-        // The connection is kept, because it fails by itself if the leader is silent.
+        // Keep the connection after a timeout, because the keepalive closes it if the leader is unresponsive.
         Err(_) => return None,
     };
     tracing::debug!(%leader, "cannot get consumer lag from the leader: {cause}");

@@ -1,12 +1,12 @@
 //! Decides when a log directory's next group commit may begin.
 //!
-//! Normally it begins when the previous one has ended. On a disk with slow syncs, a request would then wait for up to
-//! two syncs: the one that is running, and its own. Commits of the journal therefore overlap on
-//! such a disk. A fast disk is better off with fewer and larger ones.
+//! Normally a group commit begins when the previous one has ended. On a disk with slow syncs, a request would then wait
+//! for up to two syncs: the one that is running, and its own. Commits of the journal therefore overlap on such a disk.
+//! A fast disk performs better with fewer and larger commits.
 //!
-//! Overlapping writes only help if the disk works on them concurrently. On one that queues them, such as a hard disk or
-//! a volume at its IOPS limit, each would wait for all the others. The depth therefore rises only while overlapping
-//! writes take about as long as one that runs alone.
+//! Overlapping writes only help if the disk works on them concurrently. If the disk queues them, as a hard disk or a
+//! volume at its IOPS limit does, each write waits for all the others. The depth (the number of concurrent group
+//! commits) therefore rises only while overlapping writes take about as long as a write that runs alone.
 
 use std::time::Duration;
 
@@ -24,9 +24,9 @@ pub(super) const MAX_DEPTH: usize = 8;
 const MIN_OVERLAP_INTERVAL: Duration = Duration::from_micros(400);
 /// Group commits overlap if a write to the journal takes at least this long.
 const MIN_SLOW_SYNC: Duration = Duration::from_micros(800);
-/// How much longer than a single write the overlapping ones may take.
+/// The factor by which overlapping writes may be slower than a write that runs alone. Above it, the depth is reduced.
 const MAX_SLOWDOWN: f64 = 1.4;
-/// How long the depth is halved after the disk has queued the writes.
+/// How long the depth stays halved after overlapping writes have exceeded `MAX_SLOWDOWN`.
 const REDUCTION: Backoff = Backoff { initial: Duration::from_millis(250), max: Duration::from_secs(60) };
 const SAMPLES: usize = 8;
 
@@ -34,26 +34,29 @@ const SAMPLES: usize = 8;
 #[derive(Debug)]
 pub(crate) struct JournalWrite {
     began: MonotonicTime,
-    /// The depth at that time, or `None` if no earlier group commit was still running.
+    /// The depth when this write began, or `None` if no earlier group commit was still running.
     depth: Option<usize>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct FlushPacing {
     running: usize,
-    /// Whether the newest group commit is running, and has not allowed an overlap. Syncs of segments never do.
+    /// Whether the newest group commit is running and has not allowed the next one to overlap with it. A sync of
+    /// segment files never allows an overlap.
     is_exclusive: bool,
     last_began: Option<MonotonicTime>,
-    /// The durations of the last writes that began alone, and their lower quartile. The longer ones may have waited for
-    /// a CPU rather than for the disk.
+    /// The durations of the last writes that began while no other write was running. `sync_time` is their lower
+    /// quartile, because the slower writes may have waited for a CPU rather than for the disk.
     single_times: [Duration; SAMPLES],
     sync_time: Duration,
-    /// The durations of the overlapping writes since the depth was last decided, and the depth that they had.
+    /// The durations of the overlapping writes since the depth was last adjusted. `sampled_depth` is the depth at which
+    /// these writes ran.
     overlapping_times: Vec<Duration>,
     sampled_depth: usize,
-    /// How often `MIN_DEPTH` is doubled.
+    /// How many times `MIN_DEPTH` is doubled to get the depth.
     doublings: u32,
-    /// The length and the end of the last reduction, unless writes have overlapped well since it ended.
+    /// The duration and the end time of the last depth reduction. Cleared once overlapping writes stay within
+    /// `MAX_SLOWDOWN` after the reduction has ended.
     reduction: Option<(Duration, MonotonicTime)>,
 }
 

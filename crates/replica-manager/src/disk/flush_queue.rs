@@ -38,7 +38,7 @@ pub(crate) struct FlushQueue<T> {
 
 struct QueueState<T> {
     dirty: Vec<T>,
-    /// The entries that join `dirty` together at `periodic_due`.
+    /// The entries that wait for the periodic flush. They are all moved to `dirty` at the time `periodic_due`.
     periodic: Vec<T>,
     periodic_due: Option<MonotonicTime>,
     /// Whether a thread waits for the next group commit.

@@ -23,7 +23,7 @@ pub(crate) enum Removal {
     File(TopicIdPartition, PathBuf),
 }
 
-/// The outcome of an attempt to remove a segment's file that has failed, now or earlier.
+/// The outcome of an attempt to remove a segment's file, if this attempt or an earlier one has failed.
 pub(crate) struct RetriedRemoval {
     pub at: TopicIdPartition,
     pub error: Option<String>,
@@ -76,8 +76,8 @@ impl Removals {
         false
     }
 
-    /// Takes a step of the removal that is due first, and passes a failure or its end to `report`. Returns false if
-    /// nothing is due.
+    /// Performs one step of the removal that is due first. Calls `report` if the removal of a segment's file fails, or
+    /// succeeds after an earlier failure. Returns false if nothing is due.
     pub fn step(&self, files: &LogDirectory, now: MonotonicTime, report: impl FnOnce(RetriedRemoval)) -> bool {
         let _removing = self.removing.lock();
         let Some(next) = self.state.lock().waiting.first().filter(|(due, _)| *due <= now).cloned() else {
@@ -90,10 +90,11 @@ impl Removals {
         true
     }
 
-    /// Frees disk space on the calling thread, whatever the deletion delays. Returns false if nothing can be removed.
+    /// Frees disk space by performing a removal step on the calling thread, even if that removal is not due yet.
+    /// Returns false if nothing can be removed.
     pub fn make_space(&self, files: &LogDirectory) -> bool {
         let Some(_removing) = self.removing.try_lock() else {
-            // The step in progress may free enough.
+            // Another thread is removing files. Wait for its step instead, because that step may free enough space.
             drop(self.removing.lock());
             return true;
         };

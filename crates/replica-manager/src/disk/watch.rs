@@ -53,8 +53,8 @@ pub(crate) struct DiskWaits {
 #[derive(Debug, Default)]
 struct RunningFlushes {
     count: usize,
-    /// When they last made progress, or `None` if there is none. Overlapping commits of the journal end in order, so the
-    /// progress of a later one does not hide a blocked write.
+    /// When these group commits last made progress, or `None` if none is running. Overlapping commits of the journal
+    /// end in order, so the progress of a later commit does not hide a blocked write.
     waits_since: Option<MonotonicTime>,
 }
 
@@ -76,7 +76,8 @@ struct WatchState {
     checkpoint_since: Option<MonotonicTime>,
     /// When the running journal rotation last made progress, if there is one.
     rotation_since: Option<MonotonicTime>,
-    /// When the running check of the directory's presence and space began. It finds a hung disk that is only read.
+    /// When the running check of the directory's presence and free space began. That check detects a hung disk even if
+    /// the broker only reads from the disk.
     probe_since: Option<MonotonicTime>,
     /// The duration of the longest flush that could delay acks, since the last call of `take_longest_flush`.
     longest_flush: Option<Duration>,

@@ -8,7 +8,8 @@ use crate::ReplicaManager;
 use crate::conditions::{disks, logs, retries, throttles};
 
 impl ReplicaManager {
-    /// The conditions that are known without waiting for a disk or a replica's lock, except for hung disks.
+    /// Returns the conditions that are known without waiting for a disk or a replica's lock. Hung disks are reported by
+    /// [`hung_disks`](Self::hung_disks) instead.
     pub fn conditions(&self) -> Vec<Condition> {
         let core = &self.inner.core;
         let mut conditions = disks::full_and_failed(&self.inner);
@@ -27,7 +28,8 @@ impl ReplicaManager {
     }
 
     /// Reports the disks that do not respond, and never blocks. `awake_for` is how long this process has been running
-    /// without a pause. Stall detection cannot tell, because it depends on heartbeats, which a hung disk may stop.
+    /// without a pause. The caller supplies that value because stall detection relies on heartbeats to detect a pause,
+    /// and a hung disk may stop the heartbeats.
     pub fn hung_disks(&self, awake_for: Duration, is_fenced: bool) -> Vec<Condition> {
         disks::hung(&self.inner, awake_for, is_fenced)
     }

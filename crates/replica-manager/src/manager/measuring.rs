@@ -59,7 +59,8 @@ impl ReplicaManager {
             .collect()
     }
 
-    /// Lists the led partitions whose retention a future timestamp holds up. Blocks like [`measure`](Self::measure).
+    /// Lists the partitions that this broker leads and in which a timestamp in the future delays retention. Blocks like
+    /// [`measure`](Self::measure).
     pub fn retention_holds(&self) -> Vec<(TopicIdPartition, RetentionHold)> {
         let replicas = self.inner.partitions.sorted();
         let responsive = replicas.iter().filter(|partition| !partition.directory().is_write_stuck());

@@ -84,8 +84,9 @@ impl ReplicaManager {
         self.partition(at).map(|partition| partition.fetch_settings())
     }
 
-    /// Whether every replica that has served a read would still do so, unless it has woken its readers since. That is
-    /// not so after a loss of contact with the controller, or while a write is stuck.
+    /// Whether a reader can rely on being woken when a replica that has served it can no longer do so. Returns false
+    /// after a loss of controller contact and while a write is stuck, because replicas then stop serving without waking
+    /// their readers.
     pub fn wakes_readers_of_all_changes(&self) -> bool {
         self.is_in_contact() && !self.inner.directories.has_stuck_write()
     }

@@ -12,7 +12,8 @@ use crate::partition::Partition;
 
 impl ReplicaManager {
     /// Returns the replicas that are corrupt below the flushed offset. The broker's registration must not claim that
-    /// these replicas are complete. Unreadable ones become [`missing`](Self::missing) if they have other replicas.
+    /// these replicas are complete. An unreadable replica is reported as [`missing`](Self::missing) if its partition
+    /// has other replicas.
     pub fn corrupt(&self) -> Vec<TopicIdPartition> {
         self.inner.corrupt.given_up()
     }
@@ -80,7 +81,8 @@ impl ReplicaManager {
         self.inner.awaited.count(|at| self.inner.partitions.with(*at, is_hopeless).unwrap_or_else(lacks_disk))
     }
 
-    /// Whether this broker has caught up, but stays out of the ISRs that can spare it because it is slow.
+    /// Whether this broker has caught up, but is demoted as slow. It then stays out of every ISR that has enough other
+    /// replicas.
     pub fn is_kept_out_as_slow(&self) -> bool {
         self.is_demoted_as_slow() && !self.inner.core.catch_up.is_running(self.inner.core.now())
     }
@@ -88,7 +90,7 @@ impl ReplicaManager {
     /// Returns the state of this broker's links and disks. Call it for each heartbeat.
     pub fn condition(&self) -> BrokerCondition {
         let core = &self.inner.core;
-        // Ends the wait for the peers even if nobody asks whether this broker is ready.
+        // Call `awaited_peer` for its side effect: it ends the wait for the peers, even if no readiness check calls it.
         self.awaited_peer();
         let worst = self.inner.streams.worst_reachability(core);
         let peers =
@@ -102,8 +104,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Returns a broker that has yet to connect to this one after its start. A rolling restart should wait for that,
-    /// because this broker cannot take over leaderships until then.
+    /// Returns a peer that has not connected to this broker since this broker started. A rolling restart should wait
+    /// for that connection, because this broker cannot take over leaderships until then.
     pub fn awaited_peer(&self) -> Option<BrokerId> {
         let core = &self.inner.core;
         let image = core.image();
@@ -121,7 +123,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether a broker shares work with this one, or is its neighbor by ID.
+    /// Whether `peer` shares partitions or coordinator traffic with this broker, or is this broker's neighbor by ID.
     pub fn is_related_to(&self, peer: BrokerId) -> bool {
         self.inner.streams.is_related_to(peer)
     }

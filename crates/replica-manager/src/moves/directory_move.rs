@@ -109,7 +109,8 @@ impl DirectoryMove {
         let comparison = self.replica.compare_with(copied)?;
         let is_outdated = match self.version {
             Some(earlier) => comparison.version.was_rewritten_since(earlier),
-            // The copy is from before a restart. Tombstones may have expired since, for example while its disk was missing.
+            // The copy was made before a restart, so a copy of a compacted log counts as outdated. Tombstones may have
+            // expired in the meantime, for example while the copy's disk was missing.
             None => comparison.may_be_compacted && copied.start < copied.end,
         };
         if is_outdated {
@@ -183,7 +184,8 @@ impl DirectoryMove {
         if let Some(wait) = wait {
             return Ok(wait);
         }
-        // An earlier move may have yet to delete its old log, whose path can be the one that this copy takes.
+        // Wait until any earlier move of this partition has deleted its old log, because this copy may be renamed to
+        // that log's path.
         if moves.has_earlier_move(&self.copy) {
             return Ok(RETRY);
         }

@@ -154,7 +154,7 @@ impl Partition {
                 dirty_bytes: plan?.dirty_bytes,
                 is_uncleanable: state.compaction.has_failed || self.core.findings.has_any(self.at),
             },
-            // The cleaner gets the same error, and logs it.
+            // Do not log the error here, because the cleaner gets the same error and logs it.
             Err(_) => CompactionBacklog { dirty_bytes: state.log.size_in_bytes(), is_uncleanable: true },
         })
     }
@@ -172,7 +172,8 @@ impl Partition {
     pub(super) fn request_recopy(&self, log: &Log, stream: &SendStream, key: SubscriptionKey, compacted_upto: Offset) {
         let start = log.log_start_offset();
         if self.core.findings.has_any(self.at) {
-            // A new copy could not be completed, and the repair may need the follower's records.
+            // This leader's log has corruption, so do not request a new copy. The follower would be unable to complete
+            // the copy, and the repair may need the follower's records.
             return stream.reject(key.subscription, ErrorCode::KafkaStorageError, start);
         }
         let error = ErrorCode::OffsetOutOfRange;
@@ -249,7 +250,8 @@ impl Partition {
             CompactionError::Storage(error) => self.directory().fail(&self.core, error),
             CompactionError::Stopped(_) | CompactionError::Superseded => {
                 tracing::debug!(partition = %self.name(), "the compaction was stopped");
-                // A compaction cannot tell a lost file from one that the log has deleted meanwhile.
+                // Check for lost files. A compaction cannot tell a lost file from one that the log has deleted
+                // meanwhile, and ends with `Superseded` in both cases.
                 if matches!(error, CompactionError::Superseded) {
                     self.report_missing_segments();
                 }
@@ -271,8 +273,8 @@ impl Partition {
         }
     }
 
-    /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. A full disk skips the delay,
-    /// unless the operator has raised it to keep the files.
+    /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. If the disk is full, the
+    /// delay is skipped, unless the operator has raised the setting above its default to keep the files.
     pub fn remove_deleted_files(&self) {
         let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
         self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });

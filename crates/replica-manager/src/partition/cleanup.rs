@@ -60,8 +60,9 @@ impl Cleanup<'_> {
         self.state.log.expire_producers(self.now);
     }
 
-    /// Applies retention. Replicas roll and compact their segments independently, so only the leader moves the log start
-    /// that consumers see. A replica on a full disk cannot wait for that, because it does not follow the leader.
+    /// Applies retention. Replicas roll and compact their segments independently, so only the leader advances the log
+    /// start offset that consumers see. A follower on a full disk applies retention itself, because it has stopped
+    /// replicating and so does not receive the leader's log start offset.
     pub fn delete_old_segments(self, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
         let log = &self.policy.log;
         // A follower that has compacted less than its leader would exceed `retention.bytes` alone, and lose live keys.

@@ -84,7 +84,7 @@ impl Partition {
         }
         if total.segments > 0 {
             log_retention(self, from..self.local_start(), total);
-            // A full disk needs the space back at once.
+            // Queue the removal of the files now, because a full disk needs their space immediately.
             self.remove_deleted_files();
         }
     }

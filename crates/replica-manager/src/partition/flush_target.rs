@@ -16,7 +16,7 @@ use crate::requests::waiters::CommitOutcome;
 
 const TRANSACTION_STATE_TOPIC: &str = "__transaction_state";
 
-/// It is not stored, so it starts at the end of an opened log.
+/// A log's flush target. The target is not persisted, so it is set to the log end offset when the log is opened.
 #[derive(Debug)]
 pub(super) struct FlushTarget(Offset);
 
@@ -27,8 +27,8 @@ impl FlushTarget {
 }
 
 impl Partition {
-    /// Whether the batches that this leader has just appended raise the flush target. As in Kafka, the batch that
-    /// reaches `flush.messages` does so too.
+    /// Whether the batches that this leader has just appended raise the flush target. Transactional batches and appends
+    /// to `__transaction_state` raise it. As in Kafka, so does the batch that reaches `flush.messages`.
     pub(super) fn needs_flush(&self, state: &ReplicaState, appended: &AppendInfo) -> bool {
         let unflushed = state.log.log_end_offset() - state.log.flushed_offset().max(state.flush_target());
         unflushed.unsigned_abs() >= state.log.config().flush_messages

@@ -132,8 +132,8 @@ impl Partition {
         Some((state.log.begin_flush()?, !matches!(state.role, Role::Idle) && state.is_flush_awaited()))
     }
 
-    /// Locks a replica that was taken from a flush queue of `directory`. If it is not online there, it stops counting as
-    /// queued in that directory, and the result is `None`.
+    /// Locks a replica that was taken from a flush queue of `directory`. If the replica is not online in `directory`,
+    /// clears its `queued.flush` flag and returns `None`. A replica that has moved is then queued in its new directory.
     fn lock_for_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<MutexGuard<'_, ReplicaState>> {
         let state = self.state.lock();
         let has_moved = !Arc::ptr_eq(self.directory(), directory);
@@ -288,8 +288,8 @@ impl Partition {
 
     pub(super) fn queue_flush_with(self: &Arc<Self>, urgency: FlushUrgency) {
         let is_new = self.queued.flush.claim();
-        // Read the directory second. A move changes it and then clears the flag, so the flag never stays set for an
-        // entry in the old directory's queue.
+        // Read the directory after setting the flag. A move first changes the directory and then clears the flag. With
+        // this order, the flag never stays set for an entry in the old directory's queue.
         let directory = self.directory();
         if is_new {
             directory.flushes.push(Arc::clone(self));

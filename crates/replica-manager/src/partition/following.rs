@@ -238,7 +238,8 @@ impl Partition {
             }
         }
         EFFECTS.set(effects);
-        // The connection retries sooner, but only knows of the waits that its own events have caused.
+        // Schedule a housekeeping tick if the follower waits to retry. `FollowerConnection` retries sooner than that
+        // tick, but only knows of the waits that the connection's own events have caused.
         let waits = matches!(&state.role, Role::Follower(follower) if follower.machine.waits());
         if waits && self.queued.housekeeping.claim() {
             self.core.housekeeping.leader(Arc::clone(self));
@@ -296,8 +297,8 @@ impl Partition {
         if has_space { FollowerEvent::DiskHasSpace } else { FollowerEvent::DiskFull }
     }
 
-    /// Whether this replica is a new copy that has to wait until the quarantine has given up the old one's space. It
-    /// would otherwise fill the disk, and stop the writes to all other partitions.
+    /// Whether this replica is a new copy that has to wait until the quarantined old replica has been trimmed to free
+    /// disk space. The new copy would otherwise fill the disk, and stop the writes to all other partitions.
     fn waits_for_quarantine(&self) -> bool {
         let directory = self.directory();
         directory.quarantine.awaits_trimming(self.at, self.core.now())
@@ -393,11 +394,12 @@ impl Partition {
             Ok(()) => self.report_corrupt_segments(&state.log),
         }
         state.rewrites.count_cut();
-        // The truncation may have invalidated the flush that began with this leader epoch. The leader may be waiting for
-        // it, and sends its flush target only with records.
+        // Raise the flush target, because the truncation may have invalidated the flush that began with this leader
+        // epoch. The leader may be waiting for that flush, and sends its flush target only together with records.
         state.raise_flush_target(Offset::MAX);
         let log = state.position();
-        // An emptied log gets the leader's batches, which may be compacted differently.
+        // Count an emptied log as a replacement of its segments. The log is refilled with the leader's batches, which
+        // may be compacted differently.
         if log.start == log.end {
             state.rewrites.count_swap();
         }

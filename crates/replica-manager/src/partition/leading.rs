@@ -200,7 +200,7 @@ impl Partition {
         let was_superseded = leader.machine.is_superseded();
         leader.machine.step(self.core.now(), event, &mut effects);
         if leader.machine.is_superseded() && !was_superseded {
-            // Send the consumers to the new leader before this broker's metadata names it.
+            // Wake the consumers, so that they look for the new leader even before this broker's metadata names it.
             state.readers.wake();
         }
         self.apply_leader_effects(state, effects);
@@ -243,7 +243,8 @@ impl Partition {
                     assert!(to >= state.high_watermark, "high watermark fell from {} to {to}", state.high_watermark);
                     state.high_watermark = to;
                     state.log.on_high_watermark_updated(to);
-                    // A fetch that follows an acknowledgement must already find the partition marked as changed.
+                    // Wake the readers before acknowledging the writes. A fetch that is sent after an acknowledgement
+                    // must already find the partition marked as changed.
                     state.readers.wake();
                     self.commits.lock().complete_committed(to);
                     for (key, send_stream) in &leader.subscribers {

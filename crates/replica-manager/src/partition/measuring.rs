@@ -35,7 +35,8 @@ impl Partition {
         })
     }
 
-    /// What a future timestamp keeps beyond `retention.ms`, if this replica leads.
+    /// Returns the segments that are kept beyond `retention.ms` because of a timestamp in the future. Returns `None` if
+    /// there are none, or if this replica does not lead.
     pub fn retention_hold(&self) -> Option<RetentionHold> {
         let state = self.state.lock();
         if state.availability != Availability::Online || !matches!(state.role, Role::Leader(_)) {

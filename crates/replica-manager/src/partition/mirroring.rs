@@ -197,7 +197,8 @@ impl Partition {
             return truncate_committed(&mut state.log, to);
         }
         if was_committed && state.log.may_be_compacted() && self.is_replaceable() {
-            // If the leader's log starts later, the leader then sends that offset and the producers' state.
+            // Restart at offset 0. If the leader's log starts later, the leader responds to the next subscription with
+            // its log start offset and the producer states.
             return self.restart_log(state, 0);
         }
         state.log.truncate_to(to).map(drop)

@@ -289,8 +289,8 @@ impl Partition {
         }
     }
 
-    /// Fails the waiting requests after the directory has failed. The replica serves nothing until
-    /// the broker restarts.
+    /// Fails the waiting requests after the log directory has gone offline. This `Partition` never serves again. The
+    /// replica is opened anew when a paused directory resumes, or when the broker restarts.
     pub fn go_offline(self: &Arc<Self>) {
         let mut state = self.state.lock();
         if state.availability == Availability::Online {

@@ -268,7 +268,8 @@ impl Partition {
         state.move_out = MoveOut::default();
         self.count_flushed(&mut state);
         drop(state);
-        // A flush that waits in the old directory's queue never runs if that directory has just gone offline.
+        // Clear the flags, so that flushes can be queued in the new directory. A flush that waits in the old
+        // directory's queue never runs if that directory has just gone offline.
         self.queued.flush.set(false);
         self.queued.periodic_flush.set(false);
         self.queue_flush();

@@ -1,4 +1,4 @@
-//! Which background queues hold a replica, so that each holds it only once.
+//! Tracks which background queues contain a replica, so that the replica is added to each queue only once.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -13,7 +13,8 @@ pub(super) struct QueuedWork {
     pub index_rebuild: QueueFlag,
 }
 
-/// It is atomic, because its users may or may not hold the replica's lock.
+/// Whether a replica is in one background queue. The flag is atomic, because callers do not always hold the replica's
+/// lock.
 #[derive(Default)]
 pub(super) struct QueueFlag(AtomicBool);
 

@@ -249,7 +249,8 @@ impl Partition {
     }
 
     /// Like [`Log::end_offset_for`], for a consumer at `position`. If the epoch ends in a compaction gap before that
-    /// position, returns the end of the gap, because the consumer would take an earlier offset for a truncation.
+    /// position, returns the end of the gap, because the consumer would interpret an earlier offset as a log
+    /// truncation.
     fn latest_epoch_end(
         &self,
         log: &Log,

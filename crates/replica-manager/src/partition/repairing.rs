@@ -65,10 +65,11 @@ impl Partition {
         self.state.lock().log.incomplete_segments().next().is_some()
     }
 
-    /// Prepares a leadership whose log may lack producer state.
+    /// Called for a leader. If the log lacks producer state, begins the wait during which producers' batches may be
+    /// rejected (see [`Log::must_wait`]).
     pub(super) fn begin_producer_wait(&self, log: &Log) -> Option<Box<ProducerWait>> {
         log.lacks_producer_state().then(|| {
-            // A reopened replica can become the leader before it has reported its segments.
+            // Report the corrupt segments here, because a reopened replica can become the leader before it has done so.
             self.report_corrupt_segments(log);
             self.incident(Incident::ProducersWait);
             // The next repair attempt transfers the leadership to an intact replica.
@@ -88,7 +89,8 @@ impl Partition {
         BatchHeader::parse(&batches()).is_ok_and(|header| state.log.must_wait(&header, wait, self.core.now()))
     }
 
-    /// Updates a leader's wait after a repair, whose replay can also find that another segment is corrupt.
+    /// Ends or begins a leader's `ProducerWait` after a repair. A wait can begin here, because replaying the log after
+    /// the repair can find that another segment is corrupt.
     fn update_producer_wait(&self, state: &mut ReplicaState) {
         if let Role::Leader(leader) = &mut state.role {
             let running = leader.producer_wait.take().filter(|_| state.log.lacks_producer_state());
@@ -199,7 +201,8 @@ impl Partition {
     /// quarantine directory.
     pub(super) fn truncate_to_leader(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         if to < state.high_watermark {
-            // If a rewind has emptied the log, the link's source has the records up to the common end.
+            // If a cluster link's rewind has emptied a mirror's log, quarantine only the records from `common_end` on.
+            // The link's source cluster has the earlier records.
             let mirror = self.settings.read().mirror.as_ref().map(|mirror| mirror.offsets_of(self.at.partition));
             let emptied = mirror.filter(|it| it.old_end > 0 && it.new_end < it.common_end && it.source_start == 0);
             self.quarantine_tail(state, emptied.map_or(to, |it| it.common_end.max(to)))?;

@@ -33,7 +33,8 @@ impl StreamedReplica for Partition {
         if self.core.catch_up.is_paused(|| self.core.now()) {
             let image = self.core.image();
             let known = image.topic(self.at.topic_id).zip(image.partition(self.at));
-            // A partition that rejects writes until this replica has caught up does not pause.
+            // Catching up is paused (see `CatchUpPause`). The pause does not apply to a partition that is below
+            // `min.insync.replicas`, because that partition rejects writes until this replica has caught up.
             if known.is_some_and(|(topic, it)| {
                 !it.isr.contains(&me) && it.isr.len() >= image.min_insync_replicas(topic, it)
             }) {

@@ -19,7 +19,8 @@ impl Partition {
         }
     }
 
-    /// Writes the recovery snapshot and the summaries, if they are due. Only renames and unsynced writes hold the lock.
+    /// Writes the recovery snapshot and the segment summaries, if they are due. The replica's lock is held only for
+    /// renames and unsynced writes.
     pub fn write_snapshots(self: &Arc<Self>, directory: &Arc<Directory>) {
         let written = self.write_recovery_snapshot(directory).and_then(|()| self.write_summaries(directory));
         self.queued.snapshots.set(false);
@@ -46,7 +47,8 @@ impl Partition {
         self.with_log_in(directory, |log| log.write_summaries(&entries)).unwrap_or(Ok(()))
     }
 
-    /// Completes the summaries of a log that is being closed. A full disk only makes the next startup slower.
+    /// Completes the segment summaries of a log that is being closed. A transient error such as a full disk is ignored,
+    /// because missing summaries only make the next startup slower.
     pub(super) fn write_last_summaries(&self, log: &mut Log) -> Result<(), LogError> {
         let entries = log.wants_summaries(true).then(|| self.list(log.directory())).flatten();
         match entries.map_or(Ok(()), |entries| log.write_summaries(&entries)) {
@@ -58,13 +60,15 @@ impl Partition {
         }
     }
 
-    /// The replica may have been deleted meanwhile. A disk that fails is found by the log's own reads and writes.
+    /// Lists the replica's directory. An error is only logged, because the replica may have been deleted meanwhile. A
+    /// disk failure is detected by the log's own reads and writes.
     fn list(&self, path: &std::path::Path) -> Option<Vec<DirectoryEntry>> {
         let listed = self.directory().files.file_system().list(path);
         listed.inspect_err(|error| tracing::debug!(partition = %self.name(), "cannot list the replica: {error}")).ok()
     }
 
-    /// Returns `None` unless the replica is online in `directory`. Its path may otherwise belong to a new replica.
+    /// Runs `action` on the log if the replica is online in `directory`. Otherwise returns `None`, because the log's
+    /// path may already belong to a new replica.
     fn with_log_in<T>(&self, directory: &Arc<Directory>, action: impl FnOnce(&mut Log) -> T) -> Option<T> {
         let mut state = self.state.lock_for_visit();
         let is_here = Arc::ptr_eq(self.directory(), directory) && !directory.is_offline();

@@ -84,7 +84,7 @@ impl Publisher<'_> {
         Ok(partition)
     }
 
-    /// Keeps trying to open an undeleted replica.
+    /// Records an undeleted replica as unreadable, so that the broker keeps trying to open it.
     pub(super) fn reopen_later(
         &self,
         directory: &Arc<Directory>,

@@ -80,7 +80,8 @@ impl Publisher<'_> {
                 directory.fail(core, &error);
                 continue;
             }
-            // Without recovery points, records that are unreadable after a crash would count as never flushed.
+            // Checkpoint the replicas first. Without their recovery points, crash recovery would treat unreadable
+            // records as never flushed.
             let entries = Vec::from_iter(revived.iter().map(|(name, kept)| (name.clone(), checkpoint_of(kept))));
             if let Err(error) = directory.files.update_checkpoints(&entries) {
                 directory.write_failed(core, &error);

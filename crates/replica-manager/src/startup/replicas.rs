@@ -122,8 +122,8 @@ pub(crate) fn open(
     Ok(opened)
 }
 
-/// Returns a directory without replicas that stands for an unreadable one until `resuming` can open that. Returns `None`
-/// if the directory's id is unknown.
+/// Returns a `Directory` without replicas, as a placeholder for an unreadable log directory until `resuming` can open
+/// the real one. Returns `None` if the directory's id is unknown, or if the directory has no I/O threads.
 fn placeholder(core: &Arc<Core>, files: LogDirectory) -> Option<Arc<Directory>> {
     files.file_system().io_threads()?;
     let properties = files.read_meta_properties().or_else(|_| files.read_identity_copy()).ok()??;
@@ -322,8 +322,8 @@ impl OpenedDirectory {
     }
 }
 
-/// Checks the records of a replica without a topic id. Such a replica is opened only when the metadata has arrived, and
-/// may have been elected by then.
+/// Checks the records of a replica without a topic id for corruption. The check runs at startup because such a replica
+/// is opened only when the metadata has arrived, and the replica may have been elected leader by then.
 fn corruption_without_id(
     files: &LogDirectory,
     replica: &PartitionDirectory,

@@ -107,7 +107,8 @@ fn resume(replicas: &Arc<Replicas>, found: FoundReplicas) {
     }
     finish_moves(replicas, &found);
     adopt_replicas(replicas, found);
-    // Checkpoints include the directory only from here on. An earlier checkpoint would drop the entries of its replicas.
+    // Set the successor only after its replicas were added, because checkpoints include the directory from then on. An
+    // earlier checkpoint would drop the entries of those replicas.
     paused.successor.get_or_init(|| Arc::clone(&directory));
     match replicas.drivers.start_directory(replicas, &directory) {
         Ok(()) => tracing::info!(directory = %directory.path.display(), "the log directory is online again"),

@@ -31,7 +31,8 @@ pub(super) struct FetchStreamState<R> {
     pub partitions: BTreeMap<TopicIdPartition, Arc<R>>,
     pub connected: bool,
     pub link: PeerLink,
-    /// The leader's broker epoch, while both brokers are unfenced. Failures say nothing about the link otherwise.
+    /// The leader's broker epoch, or `None` unless both brokers are unfenced. While either broker is fenced, a
+    /// connection failure does not show that the link is broken.
     pub watched_epoch: Option<BrokerEpoch>,
     /// Whether the stream stays connected without partitions, so that the state of the link is always known.
     pub is_permanent: bool,

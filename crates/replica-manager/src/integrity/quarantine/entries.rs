@@ -19,7 +19,8 @@ pub(crate) struct Entry {
     pub last_batch: Option<(Offset, LeaderEpoch)>,
     /// Whether all the entry's records are verified to exist elsewhere.
     pub is_redundant: bool,
-    /// The base offset from which the segments are compared with the leader's log if the disk is short of space.
+    /// The base offset of the next segment to compare with the leader's log. Segments are compared only if the disk is
+    /// short of space.
     pub trim_from: Offset,
     /// The earliest time of that comparison.
     pub trim_at: MonotonicTime,
@@ -37,7 +38,7 @@ impl Entry {
         self.files.kind != QuarantineKind::Skipped && self.trim_at <= now
     }
 
-    /// Whether the last comparison has failed for a reason that may be about to pass.
+    /// Whether the last comparison has failed and is retried quickly, because the cause may be transient.
     pub fn is_retried(&self) -> bool {
         (1..MAX_QUICK_RETRIES).contains(&self.failures)
     }

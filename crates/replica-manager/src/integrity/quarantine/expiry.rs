@@ -52,7 +52,8 @@ pub(crate) fn read_quarantine(
     Some(BatchPage::read(&**directory.files.file_system(), path, from, MAX_PAGE_BYTES))
 }
 
-/// A directory's name has only the beginning of a long topic name.
+/// Returns the entry's topic name. Prefers the name in the metadata, because a long topic name is truncated in the name
+/// of the entry's directory.
 fn topic_of_entry(core: &Core, entry: &Entry) -> Arc<str> {
     let image = core.image();
     Arc::clone(image.topic(entry.files.at.topic_id).map_or(&entry.files.topic, |topic| &topic.name))
@@ -74,8 +75,9 @@ pub(crate) fn describe_quarantine(core: &Core, directories: &LogDirectories) -> 
 }
 
 /// Deletes quarantined files that have expired. Also compares each former replica with the new one. Once the new
-/// replica has committed the old one's last batch, the old one is redundant. It is then deleted, but if it was
-/// corrupt, only on a full disk. A deleted topic's files are deleted if space is short. Blocks on disk I/O.
+/// replica has committed the former replica's last batch, the former replica is redundant and is deleted. A redundant
+/// replica that was corrupt is deleted before its expiry only if the disk is full. A deleted topic's files are deleted
+/// if disk space is short. Blocks on disk I/O.
 pub(crate) fn review_quarantine(replicas: &Replicas) {
     let core = &replicas.core;
     for (directory, mut entry) in quarantined(&replicas.directories) {
@@ -86,7 +88,8 @@ pub(crate) fn review_quarantine(replicas: &Replicas) {
         if is_replica && entry.last_batch.is_none() && !is_needed {
             match last_salvageable_batch(&**fs, &path) {
                 Ok(last) => entry.last_batch = last.or(Some((-1, LeaderEpoch::NONE))),
-                // An end that cannot be read is never known to be redundant.
+                // If the last batch cannot be read, use the maximum offset, so that the entry never counts as
+                // redundant.
                 Err(error) if error.is_unreadable() => entry.last_batch = Some((Offset::MAX, LeaderEpoch::NONE)),
                 Err(error) => tracing::debug!("cannot compare a quarantined replica with its copy: {error}"),
             }

@@ -1,4 +1,4 @@
-//! Frees the space of quarantined records that the partition's leader also has, if the disk is short of it.
+//! Frees disk space, when it is short, by deleting quarantined records that the partition's leader also has.
 //!
 //! A record counts as present only if the leader has just read it with a valid checksum. The metadata is no proof,
 //! because the leader's copy may have corruption that nobody has found yet.
@@ -23,7 +23,7 @@ use crate::replicas::Replicas;
 
 /// The minimum time until records that the leader lacked, or whose comparison keeps failing, are compared again.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// A comparison that cannot continue pauses for this multiple of its duration.
+/// If a comparison cannot continue, the next one is delayed by this multiple of the time that the comparison took.
 const BACKOFF_FACTOR: u32 = 10;
 
 /// Compares one segment of each entry whose space is needed. Returns whether more can be done immediately.
@@ -78,7 +78,7 @@ async fn trim_segment(replicas: &Replicas, directory: &Arc<Directory>, entry: &m
     let fs = Arc::clone(directory.files.file_system());
     let path = directory.files.quarantine_path(&entry.files);
     let from = entry.trim_from;
-    // A leader of an older release does not report its log start offset.
+    // Also use the local replica's log start offset, because a leader of an older release does not report its own.
     let replica = replicas.partitions.responsive(at);
     let start = blocking(&*replicas.drivers, move || replica.map_or(0, |replica| replica.log_end().start))
         .await
@@ -105,8 +105,8 @@ async fn trim_segment(replicas: &Replicas, directory: &Arc<Directory>, entry: &m
     Ok(agrees)
 }
 
-/// Returns the offset below which the leader has the quarantined records, and whether nothing in the segment
-/// contradicts the leader's log. The records below `log_start` are deleted.
+/// Returns the offset below which the leader has the quarantined records, and whether the segment is consistent with
+/// the leader's log. The partition has already deleted its records below `log_start`, so those are not compared.
 async fn compare_with_leader(
     replicas: &Replicas,
     leader: &mut Option<Peer<'_>>,
@@ -116,7 +116,8 @@ async fn compare_with_leader(
 ) -> Result<(Offset, bool), String> {
     let end = if segment.bounds.end == Offset::MAX { segment.end_offset() } else { segment.bounds.end };
     let mut next = log_start.clamp(segment.bounds.start, end);
-    // The log start offset says nothing about truncated records, which belong to another history.
+    // Records below the log start offset normally count as confirmed. Truncated records do not, because they had
+    // diverged from the leader's log, so its log start offset does not apply to them.
     let mut confirmed = if files.kind == QuarantineKind::Truncated { segment.bounds.start } else { next };
     while next < end {
         let Some(copy) = read_leader(replicas, leader, files.at, next..end).await?.copy else {
@@ -141,7 +142,7 @@ async fn compare_with_leader(
     Ok((if files.kind == QuarantineKind::Replaced { end } else { confirmed }, true))
 }
 
-/// Reads from the leader's log, unless it has known corruption. `leader` is `None` if this broker leads.
+/// Reads from the leader's log, unless that log has known corruption. `leader` is `None` if this broker leads.
 async fn read_leader(
     replicas: &Replicas,
     leader: &mut Option<Peer<'_>>,

@@ -20,8 +20,9 @@ use crate::integrity::repair::recopy::{hand_over, recopy};
 use crate::partition::Partition;
 use crate::replicas::Replicas;
 
-/// How many attempts, or about five minutes, a leader waits for an intact successor before it uses batches that were
-/// compacted differently. The other replicas may be gone, or unable to catch up until the leader is repaired.
+/// For how many repair attempts a corrupt leader waits for an intact replica to take over. These attempts take about
+/// five minutes. The leader then uses batches that were compacted differently. The wait is limited because the other
+/// replicas may be gone, or unable to catch up until the leader is repaired.
 const MAX_SUCCESSOR_ATTEMPTS: u32 = 35;
 
 type SharedRepair = Arc<Mutex<SegmentRepair>>;
@@ -68,7 +69,8 @@ impl Attempt<'_> {
         if !missing.is_empty() || !restores_original {
             self.replicas.core.findings.confirm(self.key, missing.clone());
             if sources.has_handed_over {
-                // The repair must continue before a preferred leader election returns the leadership.
+                // Reset the backoff, because the repair must continue before a preferred leader election makes this
+                // replica the leader again.
                 self.replicas.core.findings.reset_attempts(self.key);
                 return Err(waiting("the leadership is moving to an intact replica"));
             }
@@ -240,7 +242,8 @@ impl Attempt<'_> {
     /// Skips the offsets that neither a replica nor object storage could provide, and returns them. Fails if a source
     /// was unavailable, or if the operator has not allowed these offsets to be skipped.
     async fn give_up(&mut self, target: &Target, sources: Sources) -> Result<Vec<Range<Offset>>, Obstacle> {
-        // A read error may pass, so the next attempt reads the segment again.
+        // A read error may be transient. Discard the repair's progress after one, so that the next attempt reads the
+        // segment again.
         self.repair.take_if(|repair| repair.lock().has_read_errors());
         if let Some(reason) = sources.unavailable {
             return Err(Obstacle::Waiting(reason));

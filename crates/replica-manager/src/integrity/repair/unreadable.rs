@@ -16,7 +16,8 @@ use crate::replicas::Replicas;
 
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
-/// An attempt delays metadata changes, and a failing read can take seconds. So the pause is at least this multiple of it.
+/// The pause after a failed attempt to open a replica is at least this multiple of the attempt's duration. An attempt
+/// delays metadata changes, and a failing read can take seconds.
 const BACKOFF_FACTOR: u32 = 30;
 
 /// Tries to open the unreadable replicas that are due. Blocks on disk I/O.
@@ -26,8 +27,9 @@ pub(crate) fn reopen_unreadable(replicas: &Replicas) {
     }
 }
 
-/// Opens an unreadable replica even if that loses records, provided that `offsets` covers the whole log. If it was
-/// still unreadable, returns the offsets after its new end, where records may have been dropped. Blocks on disk I/O.
+/// Opens an unreadable replica even if that loses records, provided that `offsets` covers the whole log. If the replica
+/// could be opened only by accepting that loss, returns the offsets from its new log end on, where records may have
+/// been dropped. Blocks on disk I/O.
 pub(crate) fn give_up_unreadable(
     replicas: &Replicas,
     at: TopicIdPartition,
@@ -54,7 +56,7 @@ fn open_unreadable(replicas: &Replicas, at: TopicIdPartition, may_lose_data: boo
             true => opening.open_incomplete(),
             false => opening.open_for_repair(&|_| (), &reopening.quarantine),
         };
-        // Otherwise, the replica could be reported as lost while it is renamed.
+        // Clear the `files_lost` mark first. Otherwise the replica could be reported as lost while it is renamed.
         replicas.absent.clear_files_lost(at);
         match publisher.open_again(name, at, &replica, &image, open) {
             Ok(partition) => {

@@ -89,7 +89,7 @@ pub struct Verified {
     pub aborted_index_error: Option<String>,
     /// The newest timestamp of the batches below `VerifyStep::common_start`, or 0.
     pub max_timestamp_below_start: i64,
-    /// Set if the replica is only described.
+    /// What consumers can read from the replica. Set only if the caller asks for a description (`describe_only`).
     pub view: Option<ConsumerView>,
     pub hashed_records: Vec<HashedRecord>,
 }
@@ -187,7 +187,8 @@ pub(crate) fn verify(
         };
         results.push(verified);
         if step.key_scan.is_some() {
-            // One scan can fill a response, often with fewer bytes than the pacer reads between two pauses.
+            // Pause after every key scan. One scan can fill a response, and often reads fewer bytes than the pacer
+            // needs to trigger a pause.
             pacer.pause(bytes_per_second, |pause| scrubber.sleep(scrubber.settings(), pause));
             break;
         }
@@ -255,7 +256,8 @@ impl Verified {
                 self.read_bytes += size;
                 pace(size).then_some(()).ok_or(ScrubError::Stopped)?;
                 if !filter.skips(batch.header()) && !batch.is_control() {
-                    // The checksum is valid, so a malformed record was sent that way. Compaction stops at it too.
+                    // Stop at a malformed record, as compaction does. The batch's checksum is valid, so the record was
+                    // already malformed when the producer sent it.
                     for record in batch.records().map_while(Result::ok).filter(|it| it.offset >= step.next_offset) {
                         if self.hashed_records.len() == MAX_HASHED_RECORDS {
                             self.next_offset = record.offset;

@@ -31,8 +31,9 @@ pub(crate) struct CommitQueue {
 pub(crate) struct CommitBatch(Vec<(Arc<Partition>, RemoteLogRequest)>);
 
 /// Whether a queued request takes precedence over an `incoming` one with the same key. The higher leader epoch wins,
-/// and then the higher start offset. Of two `Replace` requests, the later one wins, which is never a retry. Their
-/// versions cannot order them, because a new remote log is based on version 0.
+/// and then the higher start offset. Of two `Replace` requests, the newer one wins. That is `incoming`, unless
+/// `incoming` is a retry. `Replace` requests cannot be ordered by their versions, because a new remote log is based on
+/// version 0.
 fn takes_precedence(queued: &RemoteLogRequest, incoming: &RemoteLogRequest, is_retry: bool) -> bool {
     match (&queued.change, &incoming.change) {
         _ if queued.leader_epoch != incoming.leader_epoch => queued.leader_epoch > incoming.leader_epoch,

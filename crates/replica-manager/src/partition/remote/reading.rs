@@ -171,7 +171,7 @@ impl Partition {
         let troubles = &self.core.troubles;
         match &loaded {
             Ok(_) => troubles.clear(Trouble::RemoteReadFailed, Some(self.at)),
-            // A corrupt object is reported with its repair.
+            // Do not record a trouble for a corrupt object, because the object's repair reports the corruption.
             Err(error) if error.is_corruption() => {}
             Err(error) => troubles.record_attempt(
                 began..self.core.now(),
