@@ -155,6 +155,8 @@ pub fn run(options: &Options) -> Result {
     let mut compile = Command::new("cc");
     compile.args(["-O2", "-Wall", "-shared", "-fPIC", &format!("-DSYNC_DELAY_US={}", options.sync_delay_us), "-o"]);
     execute(compile.arg(&library).arg(repository().join("tests/bench/slow_sync.c")))?;
+    // `Side::start` looks for this path in the node's memory map, where symbolic links are resolved.
+    let library = library.canonicalize()?;
     println!(
         "  operations per second, at CPU time each; the first row's relative rate: median (quartiles) of {BLOCKS} blocks"
     );
