@@ -97,7 +97,7 @@ pub(crate) fn steer(client: Client, occasion: Occasion<'_>, peers: &PeerTable, n
         Occasion::NoBrokers if is_librdkafka => Steering::Close,
         // An error would make librdkafka forget the new coordinator that another broker has just named.
         Occasion::Coordinator(Leadership::Lost) if is_redirected(Leadership::Lost) => Steering::Close,
-        // The client gets its response first, because the other brokers may know no more.
+        // Respond before closing the connection, because the other brokers may have no newer metadata.
         Occasion::Metadata(requested) | Occasion::Coordinator(requested)
             if is_redirected(requested) && !was_bootstrapping(now) =>
         {
@@ -119,8 +119,8 @@ fn delay(until: Instant, now: Instant, then: Steering) -> Steering {
     if now < until { Steering::Delay(until) } else { then }
 }
 
-/// An isolated broker does not learn who has taken over its partitions. The partitions that a client has asked for decide.
-/// If the broker leads none of them, all its partitions decide.
+/// Whether this broker is isolated and no longer serves the requested partitions, whose new leaders it cannot know.
+/// If the broker leads none of the requested partitions, the state of all its partitions is used instead.
 fn is_better_off_elsewhere(requested: Leadership, peers: &PeerTable) -> bool {
     let deciding = |all| if requested == Leadership::None { all } else { requested };
     peers.isolation().is_some_and(|isolation| !deciding(isolation.leadership).is_serving())
@@ -144,7 +144,7 @@ fn must_refresh(prompt: Prompt, usage: Usage, peers: &PeerTable) -> bool {
 /// Returns how long after a failure this broker prompts its clients, and how. Returns `None` if this broker is not active,
 /// or if its clients have no other broker to ask.
 ///
-/// Every second broker waits longer, and closes only the connections that are in use. Otherwise a client would have no
+/// Half of the brokers wait longer, and close only the connections that are in use. Otherwise a client would have no
 /// connection left for the refresh, and would report that all brokers are down.
 pub(super) fn prompt(image: &MetadataImage, this_broker: BrokerId, failed: BrokerId) -> Option<(Duration, Prompt)> {
     let active = || image.brokers.keys().filter(|id| image.is_active(**id));

@@ -22,7 +22,7 @@ use serde_json::json;
 use remote::{Destination, RegistryArguments};
 
 /// The exit code if the command fails without a result. clap uses the same code for invalid arguments.
-const NO_RESPONSE: u8 = 2;
+const EXIT_WITHOUT_RESULT: u8 = 2;
 
 /// `raftsman schemas`.
 #[derive(Debug, Args)]
@@ -128,7 +128,7 @@ pub fn run(arguments: &SchemasArguments) -> ExitCode {
         Ok(false) => ExitCode::FAILURE,
         Err(failure) => {
             complain!("{failure}");
-            ExitCode::from(NO_RESPONSE)
+            ExitCode::from(EXIT_WITHOUT_RESULT)
         }
     }
 }

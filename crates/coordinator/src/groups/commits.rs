@@ -85,7 +85,7 @@ impl Groups {
         if let Some(connection) = origin.connection {
             let sender = Sender { connection, member_id: &request.member_id, is_transactional: producer.is_some() };
             if let Err(late) = self.offset_writers.admit(ctx, sender, &records) {
-                // The connection's later commits wait for this verdict, which reveals no state.
+                // Reply at once: the rejection reveals no state, and the connection's later commits wait for it.
                 ctx.depend_on([]);
                 return ctx.reply(origin.request, Reply::Late(late));
             }

@@ -22,7 +22,7 @@ impl ExpirySchedule {
         self.dynamic_retention_ms.unwrap_or(static_ms)
     }
 
-    /// A change starts a new scan, because an operator may be waiting for the memory.
+    /// A changed retention restarts the expiry scan, because an operator may have lowered it to free memory.
     pub fn set_dynamic_retention<T: Ord + Clone>(
         &mut self,
         deadlines: &mut Deadlines<T>,

@@ -65,7 +65,7 @@ impl Cleanup<'_> {
     /// replicating and so does not receive the leader's log start offset.
     pub fn delete_old_segments(self, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
         let log = &self.policy.log;
-        // A follower that has compacted less than its leader would exceed `retention.bytes` alone, and lose live keys.
+        // A less compacted follower can exceed `retention.bytes` while its leader does not, and would delete live keys.
         let may_be_larger = log.compact && log.retention_bytes >= 0;
         let decides = matches!(self.state.role, Role::Leader(_)) || log.is_tiered || (is_disk_full && !may_be_larger);
         let upto = if decides { self.state.deletable_upto() } else { self.state.log.log_start_offset() };

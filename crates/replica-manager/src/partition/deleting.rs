@@ -12,7 +12,7 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
 
-/// A roll creates files of several KiB. Thousands of small logs would use up a full disk's reserve with them.
+/// A full disk rolls no smaller segments: each roll creates several KiB, so thousands would use up the reserve.
 const MIN_BYTES_TO_ROLL_IF_FULL: u64 = 1 << 20;
 
 /// The offset that means the high watermark in DeleteRecords requests.

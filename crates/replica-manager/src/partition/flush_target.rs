@@ -70,7 +70,7 @@ impl ReplicaState {
     }
 }
 
-/// Markers and transactional offset commits are transactional batches too.
+/// Whether any batch is transactional. That includes transaction markers and transactional offset commits.
 fn has_transactional_batch(mut batches: &[u8]) -> bool {
     while let Ok(header) = BatchHeader::parse(batches) {
         if header.is_transactional() {

@@ -71,7 +71,7 @@ async fn trim_segment(replicas: &Replicas, directory: &Arc<Directory>, entry: &m
     let core = &replicas.core;
     core.deletion_permit().ok_or("deletion is suspended")?;
     let at = entry.files.at;
-    let id = core.image().partition(at).and_then(|state| state.leader).ok_or("there is none")?;
+    let id = core.image().partition(at).and_then(|state| state.leader).ok_or("the partition has no leader")?;
     let mut leader = (id != core.me()).then(|| Peer::new(replicas, id));
     // An empty read shows whether the leader is available, before a whole segment is read.
     let leader_start = read_leader(replicas, &mut leader, at, 0..0).await?.log_start;
