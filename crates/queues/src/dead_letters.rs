@@ -17,7 +17,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, TopicPartition};
 
 use crate::journal::Entry;
 use crate::offset_set::OffsetSet;
-use crate::{Queue, QueueError, log_ranges};
+use crate::{Queue, QueueError, log_ranges, unless};
 
 const COUNT_READ_BYTES: i32 = 256 << 10;
 
@@ -234,12 +234,4 @@ async fn read_record(client: &Client, group: &str) -> Result<BTreeMap<TopicParti
         record.insert(at, Recorded { offsets, epoch: (stored.log_epoch >= 0).then_some(stored.log_epoch) });
     }
     Ok(record)
-}
-
-/// Turns one error into `None`.
-pub(crate) fn unless<T>(code: ErrorCode, result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match result {
-        Err(error) if error.code() == Some(code) => Ok(None),
-        result => result.map(Some),
-    }
 }

@@ -8,8 +8,7 @@ use raftsman_client::{Client, ClientError, Offsets};
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_types::ErrorCode;
 
-use crate::QueueError;
-use crate::dead_letters::unless;
+use crate::{QueueError, unless};
 
 /// Keeps an entry within the default of `offset.metadata.max.bytes`.
 const MAX_COPIED_RANGES: usize = 100;

@@ -11,6 +11,7 @@ mod redrive;
 mod status;
 
 use raftsman_client::ClientError;
+use raftsman_types::ErrorCode;
 
 pub use dead_letters::{DeadLetters, Selection};
 pub use journal::reset_journal;
@@ -24,4 +25,12 @@ pub enum QueueError {
     Client(#[from] ClientError),
     #[error("{0}")]
     Message(String),
+}
+
+/// Turns an error with this `code` into `None`.
+fn unless<T>(code: ErrorCode, result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match result {
+        Err(error) if error.code() == Some(code) => Ok(None),
+        result => result.map(Some),
+    }
 }

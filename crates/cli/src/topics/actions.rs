@@ -6,14 +6,14 @@ use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::block_on;
 use raftsman_cli_support::output::{complain, count};
-use raftsman_client::{Client, ConfigChange, ConfigResource, ConfigSource, NewTopic, ResourceKind, TopicMetadata};
+use raftsman_client::{Client, ConfigChange, ConfigSource, NewTopic, TopicMetadata};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_settings::TopicConfig;
 use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
-use super::lookup::{LogRanges, find_topic};
+use super::lookup::{LogRanges, find_topic, is_internal, resource};
 use super::storage::{add_storage, preview_deletion};
 use super::trim::{Trim, trim};
 use crate::declarative::setting_with_units;
@@ -156,11 +156,6 @@ async fn delete(
     Ok(())
 }
 
-/// Kafka's protocol does not mark the registry's topic.
-pub fn is_internal(name: &str, topic: &TopicMetadata) -> bool {
-    topic.is_internal || name == raftsman_schemas::registry::TOPIC
-}
-
 fn summary(name: &str, topic: &TopicMetadata) -> Value {
     json!({
         "topic": name,
@@ -222,10 +217,6 @@ pub async fn warn_of_single_replica(client: &Client, what: &str, name: &str) {
              shows how to add replicas. In future, pass -r {wanted}, or set default.replication.factor={wanted}"
         );
     }
-}
-
-pub fn resource(topic: &str) -> ConfigResource {
-    ConfigResource { kind: ResourceKind::Topic, name: topic.to_owned() }
 }
 
 async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use std::io::{IsTerminal, stderr};
 
 use raftsman_cli_support::failure::Failure;
-use raftsman_client::{Client, OffsetAt, Offsets, TopicMetadata};
+use raftsman_client::{Client, ConfigResource, OffsetAt, Offsets, ResourceKind, TopicMetadata};
 use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
 
@@ -82,4 +82,13 @@ impl LogRanges {
         }
         Err(Failure::Message(format!("the offsets of {} are unknown: {}", listed(&self.unknown, 10), self.cause)))
     }
+}
+
+/// Kafka's protocol does not mark the registry's topic.
+pub fn is_internal(name: &str, topic: &TopicMetadata) -> bool {
+    topic.is_internal || name == raftsman_schemas::registry::TOPIC
+}
+
+pub fn resource(topic: &str) -> ConfigResource {
+    ConfigResource { kind: ResourceKind::Topic, name: topic.to_owned() }
 }

@@ -10,7 +10,7 @@ use raftsman_settings::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use raftsman_types::{size, span};
 use serde_json::Value;
 
-use super::actions::resource;
+use super::lookup::resource;
 use super::trim::preview_retention;
 
 /// A broker that does not respond must not hold up the rest of the output.

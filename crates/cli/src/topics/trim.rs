@@ -9,8 +9,7 @@ use raftsman_schemas::readable::timestamp_text;
 use raftsman_settings::topic::CLEANUP_POLICY;
 use serde_json::json;
 
-use super::actions::{is_internal, resource};
-use super::lookup::{LogRanges, find_partitions, find_topic};
+use super::lookup::{LogRanges, find_partitions, find_topic, is_internal, resource};
 use crate::position::{now_ms, plan, position};
 
 #[derive(Debug, Args)]

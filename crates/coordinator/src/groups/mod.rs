@@ -18,6 +18,7 @@ mod consumer_protocol;
 mod deleted_topics;
 mod demand;
 mod expiry;
+mod known_member;
 mod offsets;
 mod pace;
 mod rebalances;

@@ -8,7 +8,8 @@ use raftsman_types::ErrorCode;
 
 use super::classic::GroupState;
 use super::consumer::consumer_group;
-use super::roster::{KnownMember, Roster};
+use super::known_member::KnownMember;
+use super::roster::Roster;
 use super::share::share_group;
 use super::streams::streams_group;
 use super::{Change, EventContext, Groups, Record, Reply, Request, ShareChange, State, StreamsChange, Timer};

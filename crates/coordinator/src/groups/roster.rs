@@ -1,11 +1,10 @@
 //! Looks up the members of a group of any type, for the group's events.
 
-use std::time::Duration;
-
 use raftsman_protocol::Str;
 
 use super::classic::{GroupState, millis};
 use super::consumer::consumer_group;
+use super::known_member::KnownMember;
 use super::share::share_group;
 use super::state::consumer::{self, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use super::state::streams;
@@ -19,16 +18,6 @@ pub(super) enum Roster<'a> {
     Consumer(&'a ConsumerGroup),
     Share(&'a ShareGroup),
     Streams(&'a StreamsGroup),
-}
-
-#[derive(Debug)]
-pub(super) struct KnownMember {
-    pub client: Client,
-    pub rebalance_timeout: Option<Duration>,
-    /// Whether this is a static member that has left, and whose partitions wait for its return.
-    pub is_away: bool,
-    /// Whether the current rebalance cannot end without this member's next step.
-    pub is_awaited: bool,
 }
 
 impl Groups {

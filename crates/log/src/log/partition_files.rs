@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use raftsman_types::{Offset, TopicId};
 
 use super::Log;
-use super::start_marker::START_PREFIX;
 use crate::atomic_file::{TEMPORARY_SUFFIX, read_rebuildable, read_small, remove_if_exists};
 use crate::checkpoint::parse_checkpoint;
 use crate::epoch_file::EPOCH_FILE_NAME;
@@ -27,6 +26,8 @@ use crate::storage::LogStorage;
 pub(super) const CAP_NAME: &str = "recovery-point-cap";
 /// See `compaction_progress`.
 pub(super) const PROGRESS_NAME: &str = "compaction-progress";
+/// See `start_marker`.
+pub(super) const START_PREFIX: &str = "raftsman-start-";
 pub(super) const TOPIC_ID_NAME: &str = "partition.metadata";
 pub(super) const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// The suffix of an empty marker file that records, across restarts, that a segment is corrupt.

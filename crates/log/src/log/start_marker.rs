@@ -11,14 +11,13 @@ use std::path::PathBuf;
 use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::Log;
-use super::partition_files::{base_offset_of, read_snapshot};
+use super::partition_files::{START_PREFIX, base_offset_of, read_snapshot};
 use super::side_files::{Change, SideFiles};
 use crate::error::{LogError, StorageError};
 use crate::fs::DirectoryEntry;
 use crate::storage::LogStorage;
 use crate::verdict::{Evidence, MarkedStart};
 
-pub(super) const START_PREFIX: &str = "raftsman-start-";
 const GAPS_SUFFIX: &str = "-gaps";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

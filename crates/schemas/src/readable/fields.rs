@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::path::{children, string};
+pub use super::json_text::{items, members, raw_members};
 use super::{FieldPath, timestamp_text};
 use crate::registry::wire::Framed;
 
@@ -32,22 +32,6 @@ pub fn headers_json(headers: &[(String, Option<impl AsRef<[u8]>>)]) -> String {
 /// A record's timestamp in ISO 8601, or `null` if it has none.
 pub fn timestamp_json(timestamp_ms: i64) -> String {
     Value::from(timestamp_text(timestamp_ms).filter(|_| timestamp_ms >= 0)).to_string()
-}
-
-/// The items of a JSON array, as they are written.
-pub fn items(json: &str) -> impl Iterator<Item = &str> {
-    children(json.trim(), '[')
-}
-
-/// The names of a JSON object, each with its value as it is written.
-pub fn members(json: &str) -> impl Iterator<Item = (Cow<'_, str>, &str)> {
-    raw_members(json).map(|(name, value)| (string(name).unwrap_or_default(), value))
-}
-
-/// Like [`members`], with the names as they are written, in quotes.
-pub fn raw_members(json: &str) -> impl Iterator<Item = (&str, &str)> {
-    let mut parts = children(json.trim(), '{');
-    std::iter::from_fn(move || parts.next().zip(parts.next()))
 }
 
 /// Selects from the payload of Kafka Connect's envelope. The path may begin with `payload.`.

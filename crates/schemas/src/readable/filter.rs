@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 use std::sync::OnceLock;
 
 use super::decimal::Decimal;
-use super::path::{FieldPath, children, string};
+use super::json_text::{children, string};
+use super::path::FieldPath;
 use super::syntax::Tokens;
 use super::typed_time::{relative_time_ms, unix_time_ns};
 use super::{time, uuid};

@@ -8,6 +8,7 @@ pub mod connect;
 pub(crate) mod decimal;
 pub mod fields;
 mod filter;
+mod json_text;
 pub(crate) mod logical;
 mod path;
 mod primitive;

@@ -1,11 +1,7 @@
 //! Paths such as `after.items[0].sku`. They select slices of JSON text, so that numbers keep their
 //! digits and no tree is built.
 
-use std::borrow::Cow;
-
-use serde::de::IgnoredAny;
-
-use super::fields::members;
+use super::json_text::{children, members, string};
 use super::syntax::Tokens;
 
 const MAX_STEPS: usize = 32;
@@ -129,23 +125,4 @@ fn select(steps: &[Step], json: &str, visit: &mut dyn FnMut(&str)) {
             }
         }
     }
-}
-
-/// The items of an array, or the names and values of an object in turn.
-pub(super) fn children(json: &str, open: char) -> impl Iterator<Item = &str> {
-    let mut rest = json.strip_prefix(open);
-    std::iter::from_fn(move || {
-        let text = rest.take()?.trim_ascii_start();
-        let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
-        values.next()?.ok()?;
-        let (child, after) = text.split_at(values.byte_offset());
-        rest = after.trim_ascii_start().strip_prefix([',', ':']);
-        Some(child)
-    })
-}
-
-/// The text of a JSON string.
-pub(super) fn string(json: &str) -> Option<Cow<'_, str>> {
-    let text = json.strip_prefix('"')?.strip_suffix('"')?;
-    if text.contains('\\') { serde_json::from_str(json).ok().map(Cow::Owned) } else { Some(Cow::Borrowed(text)) }
 }

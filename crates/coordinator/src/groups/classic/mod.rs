@@ -32,7 +32,7 @@ pub(crate) use store::as_millis;
 pub(crate) use sync::rejected_sync;
 
 use crate::groups::consumer_protocol::CONSUMER_PROTOCOL_TYPE;
-use crate::groups::roster::KnownMember;
+use crate::groups::known_member::KnownMember;
 use crate::runtime::RequestId;
 
 /// The minimum delay of a rescheduled timer. It prevents a busy loop if a client has a timeout of zero.
