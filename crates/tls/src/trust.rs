@@ -56,8 +56,8 @@ impl Trust {
             if is_authority(&certificate) {
                 let unusable = |error| TlsError::new(format!("cannot use {}: {error}", certificate.subject_name()));
                 authorities.add(der.clone()).map_err(unusable)?;
-                // Drop name constraints on directory names, because webpki would reject every certificate of this CA.
-                // Java ignores a trusted CA's constraints.
+                // If this CA constrains directory names, drop all its name constraints, because webpki would reject
+                // every certificate of the CA. Java ignores a trusted CA's constraints.
                 if let Some(anchor) = authorities.roots.last_mut().filter(|_| certificate.constrains_subjects()) {
                     anchor.name_constraints = None;
                 }

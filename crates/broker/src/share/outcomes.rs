@@ -107,8 +107,8 @@ impl Outcomes {
         self.streak.lock().clone().filter(|streak| !streak.has_ended(self.succeeded.get(), now))
     }
 
-    /// Returns the conditions for these outcomes. Only a queue (`has_jobs`) can be reported as failing, because other
-    /// share groups may reject records in order to skip them.
+    /// Returns the conditions for these outcomes. Only a queue or a group with a dead-letter topic (`has_jobs`) can be
+    /// reported as failing, because other share groups may reject records in order to skip them.
     fn conditions(&self, has_jobs: bool, leaders: &BTreeSet<BrokerId>, node: BrokerId, now: Instant) -> Vec<Condition> {
         let since = |began: Instant| span(now.duration_since(began).as_millis().max(1_000) as i64);
         let mut all = Vec::new();

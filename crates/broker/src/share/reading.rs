@@ -134,7 +134,7 @@ impl Reading {
 
     /// Excludes transaction markers from delivery. A queue's small fetches would otherwise often consist of a single
     /// marker, which librdkafka never acknowledges. This also applies to a group with a dead-letter topic, because
-    /// redrives write markers to its topic.
+    /// redrives write markers to the topics that the group reads.
     fn hide_markers(&mut self) {
         for (found, batch) in self.found.iter_mut().zip(&self.batches) {
             found.is_visible &= !batch.is_control();
