@@ -32,7 +32,8 @@ pub struct ServerConfig {
     /// From `node.id`, or the older `broker.id`.
     pub node_id: i32,
     pub listeners: ListenerMap,
-    /// Excludes the node's own users, which are known only after its keys are read.
+    /// `None` if the node has no authorizer. `own_users` is still empty here, because the principals with which this
+    /// node connects to other nodes are known only after its keys are read.
     pub authorizer: Option<AuthorizerSettings>,
     /// From `controller.quorum.voters`. If the configuration names no other controller, this node
     /// is the only voter.

@@ -1,4 +1,4 @@
-//! The warnings about a link that has no problem, but falls behind its source.
+//! Warns of a cluster link that reports no error, but falls behind its source because it is paused or stalled.
 
 use std::time::Duration;
 

@@ -111,7 +111,8 @@ pub fn is_store(name: &str) -> bool {
     strip_any(name).is_some_and(|rest| STORES.iter().any(|stores| rest.starts_with(stores)))
 }
 
-/// The rest of the name, if it is that of a setting for this listener.
+/// Removes the prefix `listener.name.LISTENER.` from a setting's name. Returns `None` if the name does not have the
+/// prefix of this listener.
 pub fn strip<'a>(name: &'a str, listener: &str) -> Option<&'a str> {
     name.strip_prefix(&prefix(listener))
 }

@@ -113,8 +113,9 @@ impl Leader {
         }
     }
 
-    /// Removes the followers that are cut off from `isr`, if at least one follower and `min.insync.replicas` replicas
-    /// still work. Otherwise the fault may be this leader's, and the controller needs in-sync followers to replace it.
+    /// Removes disconnected followers (see `is_cut_off`) from `isr`, but only if at least `min.insync.replicas`
+    /// replicas still work, including at least one follower. Otherwise the fault may be this leader's, and the
+    /// controller needs in-sync followers to replace the leader.
     fn remove_cut_off(&self, now: MonotonicTime, isr: &mut Vec<BrokerId>) {
         let works = |r: &&ReplicaProgress| {
             isr.contains(&r.broker) && !r.has_lost_stream && !r.is_stalled(now, self.settings.follower_silence / 2)
