@@ -12,7 +12,7 @@ use super::{Availability, Partition, ReplicaState, Role};
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
 
-/// A full disk rolls no smaller segments: each roll creates several KiB, so thousands would use up the reserve.
+/// On a full disk, smaller logs do not roll: each roll creates several KiB, so thousands would use up the reserve.
 const MIN_BYTES_TO_ROLL_IF_FULL: u64 = 1 << 20;
 
 /// The offset that means the high watermark in DeleteRecords requests.
@@ -98,7 +98,6 @@ impl Partition {
         }
         let start = state.log.log_start_offset();
         let is_disk_full = self.directory().is_full();
-        // The minimum applies to the size of the whole log, not to the size of the active segment.
         let may_roll = !is_disk_full || state.log.size_in_bytes() >= MIN_BYTES_TO_ROLL_IF_FULL;
         let rolled = if may_roll { state.log.roll_if_due(self.core.wall_time()) } else { Ok(false) };
         // Delete old segments even if rolling the active segment failed. The roll may have failed on a full disk, and
