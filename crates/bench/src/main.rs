@@ -99,7 +99,7 @@ struct Arguments {
 // The benchmarks with arguments. The hidden ones are loads that a benchmark starts as processes.
 #[derive(Subcommand)]
 enum Alone {
-    /// All headline figures of the README and the manual, next to Apache Kafka and the kernel alone
+    /// Most figures of the manual, next to Apache Kafka and the kernel alone
     Headline,
     /// The data path of this build next to that of another Raftsman binary
     Compare {

@@ -19,7 +19,7 @@ const HEADLINE: [&str; 8] = [
     "link",
 ];
 
-/// Measures the figures of the README and the first part of `docs/performance.md`.
+/// Measures most figures of `docs/performance.md`, which lists the commands for the others.
 pub fn run_headline() -> Result {
     let started = Instant::now();
     let binary = raftsman_binary();

@@ -72,6 +72,14 @@ const FORMER_NAMES: &[(&str, &[&str])] = &[
     ("moving-from-kafka#groups-and-transactions-after-a-takeover", &["coordinators#after-a-takeover-from-kafka"]),
     ("operating-queues#metrics-and-alerts", &["queues#monitor-a-queue"]),
     ("operating-queues#see-what-waits", &["queues#see-what-waits"]),
+    (
+        "performance#running-benchmarks",
+        &[
+            "performance#consumers-at-the-tail",
+            "performance#long-links-and-large-brokers",
+            "performance#syncing-many-files",
+        ],
+    ),
     ("production#the-hardened-systemd-unit", &["upgrading#the-hardened-systemd-unit"]),
     ("queues", &["share-groups", "share-groups#share-groups"]),
     ("queues#group-settings", &["share-groups#settings"]),

@@ -9,7 +9,7 @@ use super::LogDirectory;
 use crate::flush::FlushTicket;
 
 /// Up to this many logs are synced file by file. For more logs, one `syncfs` of the whole volume is faster, even though
-/// it also waits for the writes of other programs (see `docs/performance.md`).
+/// it also waits for the writes of other programs (see the crate's README).
 const MAX_SINGLE_SYNCS: usize = 8;
 
 impl LogDirectory {

@@ -9,7 +9,7 @@ use super::Volume;
 use super::platform::{Platform, VolumeSync};
 
 /// The number of files to fsync in parallel. Once write-back has started for all files, this is about as fast as one
-/// `syncfs` (`docs/performance.md`).
+/// `syncfs`.
 const SYNC_PARALLELISM: usize = 4;
 
 /// Detects whether symbolic links or mounts spread a log directory over several volumes. A sync of the directory's own
