@@ -27,7 +27,7 @@ pub struct Ack {
 
 impl SteadyProducer {
     /// Writes 1,000 records a second to the partitions of [`TOPIC`] in turn, with librdkafka's
-    /// default settings. Returns when every partition has an ack.
+    /// idempotent producer. Returns when every partition has an ack.
     pub fn start(cluster: &ProcessCluster, partitions: i32) -> Result<SteadyProducer> {
         Need::Python.provide()?;
         let mut command = python("bench/steady.py");
