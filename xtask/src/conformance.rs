@@ -39,6 +39,12 @@ struct Outcome {
     reason: String,
 }
 
+impl Outcome {
+    fn is_failure(&self) -> bool {
+        !["passed", "skipped"].contains(&self.result.as_str())
+    }
+}
+
 /// # Errors
 /// A test did not pass, or the tests could not be run.
 pub(crate) fn run(Arguments { mut selection, quick, long, all }: Arguments) -> Result<(), String> {
@@ -134,7 +140,18 @@ fn run_tests(
         tests.args([if SUITES.contains(&name.as_str()) { "--suite" } else { "--select" }, name]);
     }
     execute(&mut tests)?;
-    Ok(read(&out.join("results.tsv"))?.lines().skip(1).filter_map(outcome).collect())
+    Ok(parse_outcomes(read(&out.join("results.tsv"))?.lines().skip(1)))
+}
+
+/// Some tests have the same name for several parameters. A later success must not hide their failure.
+fn parse_outcomes<'a>(lines: impl Iterator<Item = &'a str>) -> BTreeMap<Test, Outcome> {
+    let mut outcomes = BTreeMap::new();
+    for (test, outcome) in lines.filter_map(outcome) {
+        if !outcomes.get(&test).is_some_and(Outcome::is_failure) {
+            outcomes.insert(test, outcome);
+        }
+    }
+    outcomes
 }
 
 fn outcome(line: &str) -> Option<(Test, Outcome)> {
@@ -151,7 +168,7 @@ fn has_no_test(name: &str, outcomes: &BTreeMap<Test, Outcome>) -> bool {
 
 /// The tests that neither passed nor were skipped.
 fn failures(outcomes: &BTreeMap<Test, Outcome>) -> impl Iterator<Item = (&Test, &Outcome)> {
-    outcomes.iter().filter(|(_, outcome)| !["passed", "skipped"].contains(&outcome.result.as_str()))
+    outcomes.iter().filter(|(_, outcome)| outcome.is_failure())
 }
 
 /// How many tests may be retried. More timeouts are unlikely to come from a busy machine.
@@ -215,7 +232,14 @@ mod tests {
     use super::*;
 
     fn outcomes(lines: &[&str]) -> BTreeMap<Test, Outcome> {
-        lines.iter().filter_map(|line| outcome(&format!("suite\t{}\t", line.replace(' ', "\t")))).collect()
+        let lines = Vec::from_iter(lines.iter().map(|line| format!("suite\t{}\t", line.replace(' ', "\t"))));
+        parse_outcomes(lines.iter().map(String::as_str))
+    }
+
+    #[test]
+    fn a_test_of_the_same_name_does_not_hide_a_failure() {
+        let all = outcomes(&["A one failed", "A one passed", "A two passed", "A two failed", "A three passed"]);
+        assert_eq!(Vec::from_iter(failures(&all).map(|(test, _)| selector(test))), ["A#one", "A#two"]);
     }
 
     #[test]
