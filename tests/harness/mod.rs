@@ -3,3 +3,4 @@
 mod crashes;
 mod disk_faults;
 mod drive;
+mod released;
