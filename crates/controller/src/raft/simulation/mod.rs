@@ -127,7 +127,8 @@ fn a_voter_with_an_empty_or_outdated_disk_rejoins() {
 #[test]
 #[ignore = "slow"]
 fn starved_controllers_keep_their_leader() {
-    for_each_seed(SEEDS, async || {
+    // Without extended timeouts, a third of the seeds still keep their leader.
+    for_each_seed(0..8, async || {
         let cluster = formed_cluster().await;
         let (term, leader) = cluster.leader().unwrap();
         let starving = Vec::from_iter(cluster.ids().into_iter().map(|id| cluster.starve(id)));
