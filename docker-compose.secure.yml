@@ -45,7 +45,7 @@ services:
       context: .
       dockerfile: deploy/Dockerfile
       args:
-        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
+        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.100-slim-bookworm}
     command: secure --dir /secure --days 3650 node1 node2 node3
     volumes: ["secure:/secure"]
   # Each node names the keys of the registry and the proxy, because the settings in a volume of an earlier release do not.

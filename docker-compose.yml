@@ -48,7 +48,7 @@ services:
       context: .
       dockerfile: deploy/Dockerfile
       args:
-        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.95-slim-bookworm}
+        BUILDER: ${RAFTSMAN_BUILDER:-rust:1.100-slim-bookworm}
     hostname: node1
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:${CONSOLE_PORT:-7092}:7092", "127.0.0.1:${REGISTRY_PORT:-8081}:8081",
             "127.0.0.1:${PROXY_PORT:-0}:8082"]

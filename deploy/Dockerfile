@@ -3,7 +3,7 @@
 # It uses no feature of BuildKit, because docker-compose 1.29 may build without it.
 
 # Any Debian image with Rust, a C compiler and root certificates.
-ARG BUILDER=rust:1.95-slim-bookworm
+ARG BUILDER=rust:1.100-slim-bookworm
 
 # The workspace with empty sources. This stage's result changes only with the manifests, so the dependencies stay in the cache.
 FROM ${BUILDER} AS skeleton

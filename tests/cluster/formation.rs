@@ -328,8 +328,7 @@ fn a_voter_is_replaced_by_an_empty_one_at_another_address() {
         cluster.nodes[2].lines_with(&["this controller votes"]).len() > votes
     });
     tools.wait_until_in_sync("orders", 3);
-    for index in 0..2 {
-        let node = &mut cluster.nodes[index];
+    for node in &mut cluster.nodes[..2] {
         node.stop(WAIT_TIMEOUT);
         node.set("controller.quorum.voters", &new_address.voters);
         node.start();

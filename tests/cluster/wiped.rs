@@ -114,8 +114,8 @@ fn two_of_three_controllers_without_data_form_no_cluster_until_one_is_restored()
     for node in &mut cluster.nodes[..2] {
         node.start();
     }
-    for index in 0..2 {
-        cluster.nodes[index].wait_for_line(&["waiting to join cluster", "node 3 at", "backup"]);
+    for node in &mut cluster.nodes[..2] {
+        node.wait_for_line(&["waiting to join cluster", "node 3 at", "backup"]);
     }
     cluster.nodes[2].wait_for_line(&["no active controller", "node 1 at", "has lost its metadata log", "node 2 at"]);
     assert_eq!(formations(&cluster), formed_before);

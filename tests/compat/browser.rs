@@ -29,7 +29,7 @@ impl Browser {
     pub fn start() -> Browser {
         let profile = tempfile::tempdir().expect("a temporary folder can be made");
         let (source, library) = (repository().join("tests/compat/no_netlink.c"), profile.path().join("no_netlink.so"));
-        let flags = ["-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"];
+        let flags = ["-std=gnu2x", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC", "-o"];
         assert!(Command::new("cc").args(flags).args([&library, &source]).status().is_ok_and(|it| it.success()));
         let mut command = Command::new("sh");
         command.env("LD_PRELOAD", library);

@@ -70,8 +70,8 @@ pub fn binary(programs: &[TestProgram]) -> Result<PathBuf, String> {
         println!("RAFTSMAN_BINARY is set, so {} is tested", given.display());
         return Ok(root().join(given));
     }
-    // Test programs are in `deps`, a directory next to the program.
-    let profile = programs.first().and_then(|program| program.path.ancestors().nth(2));
+    // Test programs are below `build`, a directory next to the program.
+    let profile = programs.first().and_then(|program| program.path.ancestors().find(|it| it.join("build").is_dir()));
     let built = profile.map_or_else(|| target().join("debug"), PathBuf::from).join("raftsman");
     // Only the system tests build the program, and only they start it.
     if !programs.iter().any(|program| !program.is_unit && ["tests", "cli"].contains(&program.package.as_str())) {

@@ -33,11 +33,7 @@ runs:
         key: ${{ inputs.cache }}-${{ runner.arch }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/run') }}
         path: |
           target/registry
-          target/*/.fingerprint
-          target/*/build
-          target/*/deps/lib*
-          target/bugs/target/*/.fingerprint
-          target/bugs/target/*/build
-          target/bugs/target/*/deps/lib*
-          !target/*/deps/libraftsman*
-          !target/bugs/target/*/deps/libraftsman*
+          target/*/build/*
+          target/bugs/target/*/build/*
+          !target/*/build/raftsman*
+          !target/bugs/target/*/build/raftsman*

@@ -153,7 +153,15 @@ pub fn run(options: &Options) -> Result {
     let other = options.other.canonicalize().map_err(|error| format!("{}: {error}", options.other.display()))?;
     let library = target().join(format!("slow_sync_{}.so", options.sync_delay_us));
     let mut compile = Command::new("cc");
-    compile.args(["-O2", "-Wall", "-shared", "-fPIC", &format!("-DSYNC_DELAY_US={}", options.sync_delay_us), "-o"]);
+    compile.args([
+        "-std=gnu2x",
+        "-O2",
+        "-Wall",
+        "-shared",
+        "-fPIC",
+        &format!("-DSYNC_DELAY_US={}", options.sync_delay_us),
+        "-o",
+    ]);
     execute(compile.arg(&library).arg(repository().join("tests/bench/slow_sync.c")))?;
     // `Side::start` looks for this path in the node's memory map, where symbolic links are resolved.
     let library = library.canonicalize()?;

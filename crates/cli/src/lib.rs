@@ -52,6 +52,8 @@ mod verify;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+// Cargo.toml says why this dependency is needed.
+use anyhow as _;
 use clap::{CommandFactory, FromArgMatches};
 use raftsman_cli_support::addressing::profiles;
 use raftsman_cli_support::failure::Failure;

@@ -107,17 +107,17 @@ async fn probe(
     client: &Client,
     cluster: &ClusterDescription,
     broker: &NodeDescription,
-) -> Result<Option<Listeners>, Condition> {
+) -> Result<Option<Listeners>, Box<Condition>> {
     let (id, address, options) = (broker.node_id, address_of(broker), client.options());
     if !is_reachable(client, broker).await {
         return Ok(None);
     }
     // A restarted broker is unfenced in the metadata until it registers again, but serves no requests.
     let Some(found) = cluster_id(&address, options.clone()).await else {
-        return Err(Condition::new(&UNRESPONSIVE, format!("node {id} at {address}")));
+        return Err(Condition::new(&UNRESPONSIVE, format!("node {id} at {address}")).into());
     };
     if let Some(problem) = other_cluster(&address, &found, cluster) {
-        return Err(problem);
+        return Err(problem.into());
     }
     let settings = async {
         let [advertised, unauthenticated] = [node::ADVERTISED_LISTENERS, node::UNAUTHENTICATED_LISTENERS]
@@ -139,10 +139,8 @@ async fn probe(
         Ok(Err(error))
             if matches!(error, ClientError::WrongNode { .. }) || error.code() == Some(ErrorCode::InvalidRequest) =>
         {
-            Err(Condition::new(
-                &WRONG_ADDRESS,
-                format!("node {id} advertises {address}, where another broker responds"),
-            ))
+            let message = format!("node {id} advertises {address}, where another broker responds");
+            Err(Condition::new(&WRONG_ADDRESS, message).into())
         }
         _ => Ok(None),
     }

@@ -19,14 +19,14 @@ pub const TIME_ENTRY_BYTES: usize = TimeEntry::BYTES;
 /// Returns the complete entries of a segment's `.index`: the last offset of a batch and the batch's position
 /// in the `.log`.
 pub fn offset_index_entries(bytes: &[u8], base_offset: Offset) -> Vec<(Offset, u32)> {
-    let entries = bytes.chunks_exact(OFFSET_ENTRY_BYTES).map(OffsetEntry::decode);
+    let entries = bytes.as_chunks::<OFFSET_ENTRY_BYTES>().0.iter().map(|entry| OffsetEntry::decode(entry));
     entries.map(|entry| (base_offset.saturating_add(i64::from(entry.relative_offset)), entry.position)).collect()
 }
 
 /// Returns the complete entries of a segment's `.timeindex`: a timestamp in ms since 1970 and the last offset
 /// of the batch that has it.
 pub fn time_index_entries(bytes: &[u8], base_offset: Offset) -> Vec<(i64, Offset)> {
-    let entries = bytes.chunks_exact(TIME_ENTRY_BYTES).map(TimeEntry::decode);
+    let entries = bytes.as_chunks::<TIME_ENTRY_BYTES>().0.iter().map(|entry| TimeEntry::decode(entry));
     entries.map(|entry| (entry.timestamp, base_offset.saturating_add(i64::from(entry.relative_offset)))).collect()
 }
 

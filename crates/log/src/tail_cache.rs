@@ -39,7 +39,7 @@ impl CacheBudget {
 
     pub(crate) fn try_charge(&self, bytes: usize) -> bool {
         self.used_bytes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |used| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |used| {
                 used.checked_add(bytes).filter(|sum| *sum <= self.limit_bytes)
             })
             .is_ok()

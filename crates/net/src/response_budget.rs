@@ -241,7 +241,7 @@ impl Reservation {
         let budget = &*self.budget;
         let reserved = self.reserved;
         let mut size = 0;
-        let grown = budget.used.fetch_update(SeqCst, SeqCst, |used| {
+        let grown = budget.used.try_update(SeqCst, SeqCst, |used| {
             size = allowed(budget, used - reserved);
             (size > reserved).then(|| used - reserved + size)
         });

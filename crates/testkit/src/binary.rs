@@ -18,7 +18,7 @@ pub fn raftsman_binary() -> PathBuf {
 
 fn build() -> PathBuf {
     let caller = std::env::current_exe().expect("a program knows its own path");
-    let profile = caller.ancestors().find(|directory| directory.join(".fingerprint").exists());
+    let profile = caller.ancestors().find(|directory| directory.join("build").is_dir());
     let profile = profile.expect("tests run from the target directory");
     let mut build = cargo();
     build

@@ -6,20 +6,24 @@ use crate::ids::integer_newtype;
 
 integer_newtype!(
     /// Incremented with every new leader of a partition (KIP-101). Each record batch has it.
-    LeaderEpoch, i32
+    LeaderEpoch,
+    i32
 );
 integer_newtype!(
     /// Incremented with every change of a partition's record. AlterPartition compares it (KIP-497).
-    PartitionEpoch, i32
+    PartitionEpoch,
+    i32
 );
 integer_newtype!(
     /// The version of the metadata image at which a broker registered (KIP-631). A restarted broker gets a higher
     /// epoch.
-    BrokerEpoch, i64
+    BrokerEpoch,
+    i64
 );
 integer_newtype!(
     /// Fences earlier instances of the same producer (KIP-98).
-    ProducerEpoch, i16
+    ProducerEpoch,
+    i16
 );
 
 impl LeaderEpoch {

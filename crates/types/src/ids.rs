@@ -74,11 +74,13 @@ uuid_newtype!(
 );
 integer_newtype!(
     /// A broker's `node.id`.
-    BrokerId, i32
+    BrokerId,
+    i32
 );
 integer_newtype!(
     /// An idempotent or transactional producer's id (KIP-98).
-    ProducerId, i64
+    ProducerId,
+    i64
 );
 
 impl BrokerId {

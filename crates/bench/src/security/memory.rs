@@ -30,9 +30,9 @@ pub fn run() -> Result {
     ] {
         // A new node has no freed memory that it could use again.
         let mut cluster = prepare_node(None);
-        let trusted = Some(cluster.close(Protection::Scram).trusted()).filter(|_| has_tls);
+        let trusted = cluster.close(Protection::Scram).trusted();
         cluster.start_nodes();
-        let security = Identity { trusted, ..Identity::default() }.security();
+        let security = Identity { trusted: has_tls.then_some(trusted), ..Identity::default() }.security();
         let added_mib = block_on(async {
             let before = memory_mib(&cluster)[0];
             let _open = stall(cluster.nodes[0].client_address, &security, &sent).await?;

@@ -21,7 +21,7 @@ impl GroupProgress {
     }
 
     pub fn finished(&self) -> impl Iterator<Item = Range<Offset>> {
-        self.finished_bounds.iter().flat_map(|bounds| bounds.chunks_exact(2)).map(|pair| pair[0]..pair[1])
+        self.finished_bounds.iter().flat_map(|bounds| bounds.as_chunks().0).map(|&[start, end]| start..end)
     }
 
     /// The offset that the group would have if it had finished its records in order. Links compare groups by this

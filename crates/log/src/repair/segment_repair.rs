@@ -215,7 +215,7 @@ impl SegmentRepair {
         let gap = self.parts[index].offsets.clone();
         let missing = |offsets| Some(Part { offsets, content: Content::Missing });
         let fetched = Part { offsets: offsets.start..end, content: Content::Fetched(bytes) };
-        let fetched = Some(fetched).filter(|_| !batches.is_empty());
+        let fetched = (!batches.is_empty()).then_some(fetched);
         let parts = [missing(gap.start..offsets.start), fetched, missing(offsets.end..gap.end)];
         self.parts.splice(index..=index, parts.into_iter().flatten());
         self.drop_settled();

@@ -73,7 +73,7 @@ impl ByteBudget {
 
     fn take(&self, bytes: usize) -> bool {
         let fits = |used: usize| used.checked_add(bytes).filter(|sum| *sum <= self.limit.load(Ordering::Relaxed));
-        self.used.fetch_update(Ordering::AcqRel, Ordering::Relaxed, fits).is_ok()
+        self.used.try_update(Ordering::AcqRel, Ordering::Relaxed, fits).is_ok()
     }
 }
 

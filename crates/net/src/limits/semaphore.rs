@@ -89,7 +89,7 @@ impl Drop for Permit {
 }
 
 fn take_one(count: &AtomicUsize) -> bool {
-    count.fetch_update(Ordering::AcqRel, Ordering::Acquire, |count| count.checked_sub(1)).is_ok()
+    count.try_update(Ordering::AcqRel, Ordering::Acquire, |count| count.checked_sub(1)).is_ok()
 }
 
 #[cfg(test)]

@@ -273,7 +273,7 @@ fn produce_overlaps_produce_and_everything_else_waits() {
 #[test]
 fn a_throttled_connection_is_muted_and_others_are_not() {
     let net = serve(NetworkConfig { connections_max_idle: THROTTLE / 3, ..config() });
-    for (earlier, kind) in [b't', b'm'].into_iter().enumerate() {
+    for (earlier, kind) in (*b"tm").into_iter().enumerate() {
         let mut throttled = net.connect();
         let began = Instant::now();
         throttled.write_all(&[request(kind, 1), request(b'e', 2)].concat()).unwrap();
@@ -333,7 +333,7 @@ fn hostile_lengths_end_the_connection() {
 #[test]
 fn rejections_end_the_connection_after_what_came_before() {
     let net = serve(config());
-    for kind in [b'x', b'c'] {
+    for kind in *b"xc" {
         let mut socket = net.connect();
         let requests = [request(b'e', 1), request(b's', 2), request(kind, 3), request(b'e', 4)].concat();
         socket.write_all(&requests).unwrap();

@@ -91,8 +91,8 @@ fn shorten_defaults(fields: &mut [FieldDescriptorProto], messages: &mut [Descrip
 fn scope_of(file: &FileDescriptorProto, path: &[i32]) -> String {
     let mut scope = file.package().to_owned();
     let (mut messages, mut message_tag) = (&file.message_type, tag::FILE_MESSAGE);
-    for step in path[..path.len().saturating_sub(2)].chunks_exact(2) {
-        let Some(message) = messages.get(step[1] as usize).filter(|_| step[0] == message_tag) else { break };
+    for &[field, index] in path[..path.len().saturating_sub(2)].as_chunks().0 {
+        let Some(message) = messages.get(index as usize).filter(|_| field == message_tag) else { break };
         scope = join(&scope, message.name());
         (messages, message_tag) = (&message.nested_type, tag::NESTED_MESSAGE);
     }

@@ -56,7 +56,7 @@ impl CountedCluster {
         let directory = TempDir::new().expect("a temporary directory");
         let [library, counters] = ["preload.so", "counters"].map(|name| directory.path().join(name));
         let source = repository().join("crates/testkit/src/counts/preload.c");
-        let flags = ["-O2", "-Wall", "-fno-builtin", "-shared", "-fPIC", "-o"];
+        let flags = ["-std=gnu2x", "-O2", "-Wall", "-fno-builtin", "-shared", "-fPIC", "-o"];
         execute(Command::new("cc").args(flags).args([&library, &source])).expect("a C compiler");
         std::fs::write(&counters, [0; 16]).expect("a writable directory");
         CountedCluster::start_nodes(None, &[("LD_PRELOAD", &library), ("RAFTSMAN_COUNTERS", &counters)], directory)

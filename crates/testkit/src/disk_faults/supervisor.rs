@@ -40,7 +40,7 @@ pub(super) fn run(listener: &OwnedFd, shared: &DiskState) {
         let faults = shared.faults.lock().clone();
         pending.retain_mut(|call| {
             let mut decision = decide(&faults, call.call, &call.path, call.since.elapsed());
-            let spare = || shared.spared.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
+            let spare = || shared.spared.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
             if decision != CallDecision::Proceed && !call.counted && spare().is_ok() {
                 decision = CallDecision::Proceed;
             }

@@ -58,7 +58,7 @@ async fn acknowledge(
     let mut responses: Vec<ShareAcknowledgeTopicResponse> = Vec::new();
     for (applied, error) in applied.iter().zip(outcomes) {
         let at = TopicIdPartition { topic_id: TopicId(applied.topic), partition: applied.partition };
-        let leader = Some(at).filter(|_| error == ErrorCode::NotLeaderOrFollower).and_then(|at| hints.leader_of(at));
+        let leader = if error == ErrorCode::NotLeaderOrFollower { hints.leader_of(at) } else { None };
         let data = PartitionData {
             partition_index: applied.partition,
             error_code: error.code(),

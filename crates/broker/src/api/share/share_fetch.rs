@@ -414,7 +414,7 @@ fn build_response(
         };
         let acknowledge_error = acknowledged.get(&at).copied().unwrap_or(ErrorCode::None);
         let has_moved = [error, acknowledge_error].contains(&ErrorCode::NotLeaderOrFollower);
-        let leader = Some(at).filter(|_| has_moved).and_then(|at| hints.leader_of(at));
+        let leader = if has_moved { hints.leader_of(at) } else { None };
         let data = PartitionData {
             partition_index: at.partition,
             error_code: error.code(),

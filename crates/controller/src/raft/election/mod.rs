@@ -124,7 +124,7 @@ impl Election {
         let next = metrics.local_committed.map_or(0, |log_id| log_id.index + 1);
         let leads = metrics.state.is_leader() && self.node.leaders.watch_lost().borrow().is_none();
         View {
-            uncommitted: Some(next).filter(|_| leads && Some(next) <= metrics.last_log_index),
+            uncommitted: (leads && Some(next) <= metrics.last_log_index).then_some(next),
             id: metrics.id,
             leader: current_leader(&metrics),
             membership: metrics.membership_config.clone(),

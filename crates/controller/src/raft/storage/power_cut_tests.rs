@@ -43,7 +43,7 @@ fn entry(index: u64) -> Entry {
 async fn power_cut_writer() {
     let (mut storage, acks) = trial();
     let mut acks = File::create(acks).unwrap();
-    for index in 0.. {
+    for index in 0..u64::MAX {
         if index % 100 == 0 {
             storage.log.save_vote(&Vote::new_committed(log_id(index).leader_id.term, 1)).await.unwrap();
             writeln!(acks, "vote {}", log_id(index).leader_id.term).unwrap();
