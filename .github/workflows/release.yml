@@ -13,7 +13,7 @@ permissions:
 
 env:
   # The rust-version of Cargo.toml.
-  RUST_VERSION: "1.95"
+  RUST_VERSION: "1.100"
   REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
 
 jobs:
@@ -124,6 +124,12 @@ jobs:
         with:
           name: assets
           path: target/assets
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: .ci/release try target/assets
 
   publish:
@@ -217,10 +223,9 @@ jobs:
         with:
           name: assets
           path: target/assets
-      # Trusted publishing needs the npm of Node.js 24.
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           registry-url: https://registry.npmjs.org
           package-manager-cache: false
       - run: .ci/release publish-npm "$REPOSITORY_URL" target/assets

@@ -38,28 +38,52 @@ conda_install() {
   touch "$stamp"
 }
 
+# has_version MINIMUM COMMAND...: checks the first version that the command prints.
+has_version() {
+  found=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) && printf '%s\n' "$1" "$found" | sort --check=quiet --version-sort
+}
+
+# current_tool PACKAGE VERSION PROGRAM...: for tools of which Debian has an older version. The first program reports the version.
+current_tool() {
+  has_version "$2" "$3" --version && return
+  { [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null; } || lack "$1 $2 or later is missing: install it"
+  micromamba create --quiet --yes --prefix "/opt/$1-$2" --channel conda-forge "$1=$2" >&2
+  for program in "${@:3}"; do ln -s "/opt/$1-$2/bin/$program" /usr/local/bin; done
+  hash -r
+  has_version "$2" "$3" --version || lack "an older $3 precedes /usr/local/bin/$3 on the PATH"
+}
+
+current_python() {
+  current_tool python "$(cat "$here/../../.python-version")" python3
+}
+
+current_node() {
+  current_tool nodejs 26 node npm npx
+}
+
+current_java() {
+  current_tool openjdk 25 javac java javadoc jcmd keytool
+  has_version 3.10 mvn --batch-mode --version && return
+  # conda-forge has only Maven 3.9.
+  [ "$(id -u)" = 0 ] || lack "Maven 3.10 or later is missing: install it"
+  command -v curl >/dev/null || apt_install curl
+  maven=apache-maven-3.10.3
+  curl -fsS -o "$target/maven.tar.gz" "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/${maven##*-}/$maven-bin.tar.gz"
+  sha256sum --check --quiet <<<"b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1  $target/maven.tar.gz"
+  tar -xf "$target/maven.tar.gz" -C /opt
+  ln -s "/opt/$maven/bin/mvn" /usr/local/bin
+  hash -r
+  has_version 3.10 mvn --batch-mode --version || lack "an older mvn precedes /usr/local/bin/mvn on the PATH"
+}
+
 # pip_install FOLDER REQUIREMENTS
 pip_install() {
   stamp=$target/python-$(sha256sum <"$2" | cut -c1-12)
   [ -e "$stamp" ] && return
-  command -v python3 >/dev/null || apt_install python3
+  current_python
   python3 -m venv "$target/$1" 2>/dev/null || { apt_install python3-venv; python3 -m venv "$target/$1"; }
   "$target/$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
   touch "$stamp"
-}
-
-has_current_node() {
-  command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) >= 20 ? 0 : 1)'
-}
-
-# packages/node needs Node.js 20, and Debian 12 has 18.
-current_node() {
-  has_current_node && return
-  { [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null; } || lack "Node.js 20 or later and npm are missing: install them"
-  micromamba create --quiet --yes --prefix /opt/nodejs --channel conda-forge nodejs=20 >&2
-  ln -s /opt/nodejs/bin/{node,npm,npx} /usr/local/bin
-  hash -r
-  has_current_node || lack "an older Node.js precedes /usr/local/bin/node on the PATH"
 }
 
 start_dockerd() {
@@ -106,16 +130,15 @@ case $1 in
   java)
     stamp=$target/java-$(sha256sum <"$here/java/pom.xml" | cut -c1-12)
     [ -e "$stamp" ] && exit 0
-    command -v java >/dev/null || apt_install openjdk-17-jre-headless
-    command -v mvn >/dev/null || apt_install maven
-    mvn --quiet --batch-mode -f "$here/java/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    current_java
+    rm -rf "$target/kafka-tools"
+    mvn --quiet --batch-mode -f "$here/java/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
       -DoutputDirectory="$target/kafka-tools"
     touch "$stamp"
     ;;
   jdk)
-    command -v javac >/dev/null || apt_install openjdk-17-jdk-headless
+    current_java
     command -v openssl >/dev/null || apt_install openssl
-    command -v mvn >/dev/null || apt_install maven
     ;;
   node)
     current_node
@@ -135,7 +158,7 @@ case $1 in
     ;;
   linters)
     command -v shellcheck >/dev/null || apt_install shellcheck
-    npm_install linters eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5
+    npm_install linters eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2 @types/node@26.6.13
     ;;
   checkers)
     conda_install checkers cargo-deny=0.19.0 mdbook=0.5.2 actionlint=1.7.12
@@ -198,21 +221,19 @@ case $1 in
     ;;
   azurite)
     command -v curl >/dev/null || apt_install curl
-    npm_install azurite azurite@3.35.0
+    npm_install azurite azurite@3.38.0
     ;;
   kafkajs)
     npm_install kafkajs kafkajs@2.2.4
     ;;
   oidc-provider)
-    # Version 9 needs Node.js 22, which Debian lacks.
-    npm_install oidc-provider oidc-provider@8.8.1
+    npm_install oidc-provider oidc-provider@9.17.0
     ;;
   keycloak)
-    version=26.7.3
+    version=26.8.4
     [ -e "$target/keycloak-$version" ] && exit 0
-    command -v java >/dev/null || apt_install openjdk-17-jre-headless
-    command -v mvn >/dev/null || apt_install maven
-    mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy -Dmdep.stripVersion \
+    current_java
+    mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy -Dmdep.stripVersion \
       -Dartifact="org.keycloak:keycloak-quarkus-dist:$version:tar.gz" -Dmdep.overWriteReleases -DoutputDirectory="$target/keycloak"
     touch "$target/keycloak-$version"
     ;;

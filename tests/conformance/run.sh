@@ -29,7 +29,7 @@ version=$(sed -n 's|.*<kafka>\(.*\)</kafka>.*|\1|p' "$here/pom.xml")
 jars=$cache/jars-$version-$(md5sum < "$here/pom.xml" | cut -c1-8)
 if [ ! -d "$jars" ]; then
     echo "fetching Kafka $version and its tests" >&2
-    mvn -q -B -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    mvn -q -B -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
         -DoutputDirectory="$jars.part" >&2
     mv "$jars.part" "$jars"
 fi

@@ -132,7 +132,7 @@ fn jars(directory: &str, release: Option<&str>) -> Result<PathBuf, String> {
     }
     let mut maven = Command::new("mvn");
     maven.args(["--quiet", "--batch-mode", "-f"]).arg(&pom);
-    maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
+    maven.arg("org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies");
     maven.arg("-DincludeScope=runtime").arg(format!("-DoutputDirectory={}", jars.display()));
     maven.args(release.map(|release| format!("-Dkafka.release={release}")));
     execute(&mut maven)?;

@@ -1,7 +1,5 @@
 """A wrapper of `raftsman cluster --temporary`."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import os
@@ -12,10 +10,7 @@ from contextlib import suppress
 from importlib import metadata
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen, run
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
+from typing import Any, Self
 
 open_clusters: list[Cluster] = []
 # The logs of clusters whose `with` block has raised an exception, for the pytest plugin.

@@ -1,7 +1,5 @@
 """Provides the `raftsman_cluster` fixture, and adds the nodes' logs to the reports of failed tests."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from typing import Any
 
@@ -23,7 +21,7 @@ def raftsman_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport() -> Generator[None, Any, None]:
+def pytest_runtest_makereport() -> Generator[None, Any]:
     report = (yield).get_result()
     if report.failed:
         for logs in [*saved_logs, *(cluster.logs() for cluster in open_clusters)]:

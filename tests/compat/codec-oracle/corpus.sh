@@ -23,7 +23,7 @@ fetch() { # <directory> <group:artifact:version>...
         echo '</dependencies></project>'
     } > "$directory/pom.xml"
     MAVEN_OPTS=$(cat "$root/tests/.mvn/jvm.config") mvn -q -B -Dstyle.color=never -f "$directory/pom.xml" \
-        org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=.
+        org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=.
     echo "$*" > "$directory/fetched"
 }
 

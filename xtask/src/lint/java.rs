@@ -13,7 +13,7 @@ const SHARED_POMS: [&str; 2] = ["packages/junit/pom.xml", "tests/compat/java/pom
 const JUNIT_SOURCES: &str = "packages/junit/src/main/java";
 /// The optimizing compiler costs a short run more than it saves.
 const QUICK_START: &str = "-XX:TieredStopAtLevel=1";
-const BUILD_CLASSPATH: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+const BUILD_CLASSPATH: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath";
 
 /// Returns javac's findings in the Java files among `files` that are not listed in `older`.
 ///

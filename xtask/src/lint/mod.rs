@@ -55,17 +55,16 @@ fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>
     let eslint = [words("--max-warnings=0 --config"), vec![root().join(".ci/eslint.config.cjs").into()]].concat();
     let mypy =
         "--strict --follow-imports=silent --ignore-missing-imports --explicit-package-bases --cache-dir=/dev/null";
-    let tsc = "--noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module preserve --types node";
-    let module_paths =
-        ["--baseUrl".into(), modules.clone().into(), "--typeRoots".into(), modules.join("@types").into()];
-    let tsc = [words(tsc), module_paths.to_vec()].concat();
+    let typed = select(&|file| is_javascript(file) && !is_test(file));
+    let project = typescript_project(directory, &typed, &modules).map_err(|error| format!("tsconfig.json: {error}"))?;
+    let project_path = Vec::from_iter(project.path().to_str().filter(|_| !typed.is_empty()));
     let tools = [
         ("ruff", python.join("ruff"), words("check --no-cache"), vec!["."]),
         ("ruff format", python.join("ruff"), words("format --check --no-cache"), vec!["."]),
         ("mypy", python.join("mypy"), words(mypy), select(&|file| file.ends_with(".py") && !is_test(file))),
         ("shellcheck", "shellcheck".into(), words("--"), select(&|file| is_shell(&directory.join(file)))),
         ("eslint", modules.join(".bin/eslint"), eslint, select(&is_javascript)),
-        ("tsc", modules.join(".bin/tsc"), tsc, select(&|file| is_javascript(file) && !is_test(file))),
+        ("tsc", modules.join(".bin/tsc"), words("--project"), project_path),
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
@@ -74,7 +73,7 @@ fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>
         // tsc also reports on the older files that new ones import.
         let is_about_other_file = |line: &str| {
             line.starts_with(' ')
-                || line.split_once('(').is_some_and(|(file, _)| is_javascript(file) && !files.contains(&file))
+                || line.split_once('(').is_some_and(|(file, _)| is_javascript(file) && !typed.contains(&file))
         };
         let is_excused = name == "tsc" && !text.is_empty() && text.lines().all(is_about_other_file);
         if !result.status.success() && !is_excused {
@@ -82,6 +81,21 @@ fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>
         }
     }
     Ok(findings)
+}
+
+/// A directory with a `tsconfig.json` for these files. tsc has no flag for the location of the modules.
+fn typescript_project(directory: &Path, files: &[&str], modules: &Path) -> std::io::Result<tempfile::TempDir> {
+    let project = tempfile::tempdir()?;
+    let config = serde_json::json!({
+        "files": Vec::from_iter(files.iter().map(|file| directory.join(file))),
+        "compilerOptions": {
+            "noEmit": true, "allowJs": true, "checkJs": true, "strict": true, "skipLibCheck": true,
+            "target": "esnext", "module": "preserve", "types": ["node"],
+            "paths": { "*": [modules.join("*")] }, "typeRoots": [modules.join("@types")],
+        },
+    });
+    std::fs::write(project.path().join("tsconfig.json"), config.to_string())?;
+    Ok(project)
 }
 
 fn is_shell(path: &Path) -> bool {

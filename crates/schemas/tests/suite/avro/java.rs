@@ -64,7 +64,7 @@ fn ask_java(cases: &[Case]) -> Vec<Value> {
     };
     fs::write(work.join("questions"), cases.iter().map(question).collect::<String>()).unwrap();
     run(Command::new("mvn")
-        .args(["--quiet", "--batch-mode", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"])
+        .args(["--quiet", "--batch-mode", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"])
         .arg(format!("-DoutputDirectory={}", work.display()))
         .arg("-f")
         .arg(sources.join("pom.xml")));

@@ -3,6 +3,6 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>schemas</groupId><artifactId>avro-oracle</artifactId><version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version></dependency>
+    <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.2</version></dependency>
   </dependencies>
 </project>
