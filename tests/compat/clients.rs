@@ -35,8 +35,11 @@ pub fn java_of(classpath: &str, class: &str) -> Command {
     // These options make short runs faster.
     command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]);
     command.args(["-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]);
-    // The encoding makes the output independent of the locale.
-    command.args(["-Xmx256m", "-Dfile.encoding=UTF-8", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]);
+    // Without these options, the JVM prints warnings about Kafka's libraries.
+    command.args(["--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow"]);
+    // The encodings make the output independent of the locale.
+    command.args(["-Dstdout.encoding=UTF-8", "-Dstderr.encoding=UTF-8"]);
+    command.args(["-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]);
     command.args(["-cp", classpath, class]);
     command
 }

@@ -8,7 +8,6 @@ trap 'rm -r "$context"' EXIT
 strip -o "$context/stripped" "$1"
 cd "$context"
 sh "$deploy/image/assemble.sh" stripped "$(command -v busybox)" image
-# Unlike a release, a debug build is not linked statically.
-for library in $(ldd stripped | grep -o '/[^ ]*'); do install -D "$library" "image$library"; done
+bash "$deploy/../tests/docker/copy-libraries.sh" stripped image
 sed -n '/^FROM scratch/,$p' "$deploy/Dockerfile" | sed 's,--from=build /image,image,' >Dockerfile
 docker build --quiet --tag "$2" .

@@ -21,7 +21,7 @@ touch "$root/dev/null" "$root$program_path"
 mount -t proc proc "$root/proc"
 mount --bind /dev/null "$root/dev/null"
 mount --bind "$program" "$root$program_path"
-for library in $(ldd "$program" | grep -o '/[^ ]*'); do install -D "$library" "$root$library"; done
+bash "$(dirname "$0")/copy-libraries.sh" "$program" "$root"
 ip link set lo up
 hostname node
 echo '127.0.0.1 localhost node' >"$root/etc/hosts"

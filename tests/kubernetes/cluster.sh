@@ -136,8 +136,7 @@ import_images() {
 import_program() {
   strip -o stripped "$1"
   sh "$repository/deploy/image/assemble.sh" stripped "$busybox" raftsman
-  # Unlike a release, a debug build is not linked statically.
-  for library in $(ldd stripped | grep -o '/[^ ]*'); do install -D "$library" "raftsman$library"; done
+  bash "$repository/tests/docker/copy-libraries.sh" stripped raftsman
   import raftsman "${2:-$("$1" --version | cut -d' ' -f2 | cut -d- -f1)}" \
     '{"Entrypoint": ["/entrypoint.sh"], "Env": ["PATH=/usr/local/bin:/bin", "KAFKA_LOG_DIRS=/var/lib/raftsman"]}'
 }
