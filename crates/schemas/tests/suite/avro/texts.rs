@@ -37,7 +37,7 @@ pub const ACCEPTED: &[(&str, &str)] = &[
          {'name':'u','type':['null','int'],'default':1}],'connect.name':'db.Value'}",
     ),
     (
-        "{'type':'record','name':'a.R','fields':[{'name':'next','type':['null',{'type':'a.R','lost':1}]},
+        "{'type':'record','name':'a.R','fields':[{'name':'next','type':['null','a.R']},
           {'name':'b','type':{'type':'fixed','name':'F','namespace':'','size':1}},{'name':'c','type':'F'},
           {'name':'d','type':{'type':'fixed','name':'map','size':1}},{'name':'e','type':'a.map'}]}",
         "{'type':'record','name':'R','namespace':'a','fields':[{'name':'next','type':['null','R']},\
@@ -99,6 +99,13 @@ fn canonical_text_is_that_of_java() {
     for (text, canonical) in ACCEPTED {
         assert_eq!(schema(text).canonical_text(), json(canonical));
     }
+}
+
+/// Java accepts this up to Avro 1.12.1, so registered schemas may contain it.
+#[test]
+fn a_reference_may_be_an_object() {
+    let record = |next| format!("{{'type':'record','name':'R','fields':[{{'name':'next','type':['null',{next}]}}]}}");
+    assert_eq!(schema(&record("{'type':'R','lost':1}")).canonical_text(), json(&record("'R'")));
 }
 
 #[test]
