@@ -7,6 +7,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=${CARGO_TARGET_DIR:-$here/../../target}/compat
+python_version=$(cat "$here/../../.python-version")
 mkdir -p "$target"
 # Tests run at the same time and each calls this script. The lock lets one install while the others wait.
 exec 9>"$target/install.lock"
@@ -43,18 +44,34 @@ has_version() {
   found=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) && printf '%s\n' "$1" "$found" | sort --check=quiet --version-sort
 }
 
-# current_tool PACKAGE VERSION PROGRAM...: for tools of which Debian has an older version. The first program reports the version.
-current_tool() {
-  has_version "$2" "$3" --version && return
-  { [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null; } || lack "$1 $2 or later is missing: install it"
-  micromamba create --quiet --yes --prefix "/opt/$1-$2" --channel conda-forge "$1=$2" >&2
-  for program in "${@:3}"; do ln -s "/opt/$1-$2/bin/$program" /usr/local/bin; done
+# link_program PATH: replaces an earlier link, but never a program.
+link_program() {
+  link=/usr/local/bin/${1##*/}
+  [ -L "$link" ] || [ ! -e "$link" ] || lack "$link is too old: upgrade or remove it"
+  ln -sfn "$1" "$link"
   hash -r
-  has_version "$2" "$3" --version || lack "an older $3 precedes /usr/local/bin/$3 on the PATH"
 }
 
+# has_tool VERSION PROGRAM...: all programs exist, and the first reports at least this version.
+has_tool() {
+  for program in "${@:2}"; do command -v "$program" >/dev/null || return 1; done
+  has_version "$1" "$2" --version
+}
+
+# current_tool PACKAGE VERSION PROGRAM...: for tools of which Debian has an older version.
+current_tool() {
+  has_tool "${@:2}" && return
+  { [ "$(id -u)" = 0 ] && command -v micromamba >/dev/null; } || lack "$1 $2 or later is missing, with ${*:3}: install it"
+  micromamba create --quiet --yes --prefix "/opt/$1-$2" --channel conda-forge "$1=$2" >&2
+  for program in "${@:3}"; do link_program "/opt/$1-$2/bin/$program"; done
+  has_tool "${@:2}" || lack "an older $3 precedes /usr/local/bin/$3 on the PATH"
+}
+
+# Sets $python. A later version is not enough for the clients, because some have no wheel for it.
 current_python() {
-  current_tool python "$(cat "$here/../../.python-version")" python3
+  python=python$python_version
+  current_tool python "$python_version" "$python" python3
+  current_tool python "$python_version" python3
 }
 
 current_node() {
@@ -62,7 +79,7 @@ current_node() {
 }
 
 current_java() {
-  current_tool openjdk 25 javac java javadoc jcmd keytool
+  for first in javac java; do current_tool openjdk 25 "$first" jar java javac javadoc jcmd keytool; done
   has_version 3.10 mvn --batch-mode --version && return
   # conda-forge has only Maven 3.9.
   [ "$(id -u)" = 0 ] || lack "Maven 3.10 or later is missing: install it"
@@ -71,17 +88,16 @@ current_java() {
   curl -fsS -o "$target/maven.tar.gz" "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/${maven##*-}/$maven-bin.tar.gz"
   sha256sum --check --quiet <<<"b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1  $target/maven.tar.gz"
   tar -xf "$target/maven.tar.gz" -C /opt
-  ln -s "/opt/$maven/bin/mvn" /usr/local/bin
-  hash -r
+  link_program "/opt/$maven/bin/mvn"
   has_version 3.10 mvn --batch-mode --version || lack "an older mvn precedes /usr/local/bin/mvn on the PATH"
 }
 
 # pip_install FOLDER REQUIREMENTS
 pip_install() {
-  stamp=$target/python-$(sha256sum <"$2" | cut -c1-12)
+  stamp=$target/python$python_version-$(sha256sum <"$2" | cut -c1-12)
   [ -e "$stamp" ] && return
   current_python
-  python3 -m venv "$target/$1" 2>/dev/null || { apt_install python3-venv; python3 -m venv "$target/$1"; }
+  "$python" -m venv --clear "$target/$1"
   "$target/$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
   touch "$stamp"
 }
@@ -230,7 +246,7 @@ case $1 in
     npm_install oidc-provider oidc-provider@9.17.0
     ;;
   keycloak)
-    version=26.8.4
+    version=26.7.3
     [ -e "$target/keycloak-$version" ] && exit 0
     current_java
     mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy -Dmdep.stripVersion \

@@ -54,7 +54,7 @@ fn configure(cluster: &ProcessCluster, entity: &[&str], setting: &str) {
 }
 
 fn configs(cluster: &ProcessCluster, arguments: &[&str]) -> String {
-    let mut tool = java("org.apache.kafka.tools.ConfigCommand");
+    let mut tool = java("kafka.admin.ConfigCommand");
     tool.args(["--bootstrap-server", &cluster.bootstrap_servers()]).args(arguments);
     succeed(tool)
 }

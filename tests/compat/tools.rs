@@ -15,7 +15,7 @@ const CLASSES: &[(&str, &str)] = &[
     ("kafka-broker-api-versions", "org.apache.kafka.tools.BrokerApiVersionsCommand"),
     ("kafka-client-metrics", "org.apache.kafka.tools.ClientMetricsCommand"),
     ("kafka-cluster", "org.apache.kafka.tools.ClusterTool"),
-    ("kafka-configs", "org.apache.kafka.tools.ConfigCommand"),
+    ("kafka-configs", "kafka.admin.ConfigCommand"),
     ("kafka-consumer-groups", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"),
     ("kafka-delete-records", "org.apache.kafka.tools.DeleteRecordsCommand"),
     ("kafka-features", "org.apache.kafka.tools.FeatureCommand"),

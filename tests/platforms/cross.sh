@@ -7,9 +7,10 @@ target=${CARGO_TARGET_DIR:-$root/target}
 tools=$target/compat/cross/bin
 arm64=aarch64-unknown-linux-gnu
 
+# conda-forge, which has the standard libraries of the other targets, lags behind the Rust version of Cargo.toml.
 cross_cargo() {
   cd "$root"
-  RUSTC=$tools/rustc CARGO_INCREMENTAL=0 "$tools/cargo" "$@" --locked --keep-going --target-dir "$target/cross"
+  RUSTC=$tools/rustc CARGO_INCREMENTAL=0 "$tools/cargo" "$@" --locked --ignore-rust-version --keep-going --target-dir "$target/cross"
 }
 
 case ${1:-} in

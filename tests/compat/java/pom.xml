@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Brings Apache Kafka's own tools and broker, unmodified, for the compatibility tests. -->
+<!-- Brings Apache Kafka's own tools and broker, unmodified, for the compatibility tests. Raftsman's tools print what those of 4.3 print. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>raftsman.tests</groupId>
@@ -10,13 +10,13 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools</artifactId>
-      <version>4.4.0</version>
+      <version>4.3.2</version>
     </dependency>
     <!-- The broker, for the tests that read what Kafka wrote. -->
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <version>4.4.0</version>
+      <version>4.3.2</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

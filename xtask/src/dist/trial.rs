@@ -42,7 +42,7 @@ pub(super) fn run(package: &str, path: &Path) -> Result<String, String> {
              producer=kafka-console-producer.sh; consumer=kafka-console-consumer.sh"
         }
         "wheel" => {
-            "python3 -m venv python && python/bin/pip install --quiet --no-index \"$package\" && PATH=$PWD/python/bin:$PATH\n\
+            "$python -m venv python && python/bin/pip install --quiet --no-index \"$package\" && PATH=$PWD/python/bin:$PATH\n\
              server='raftsman server'; health='raftsman health'\n\
              producer='raftsman kafka-console-producer'; consumer='raftsman kafka-console-consumer'"
         }
@@ -67,6 +67,8 @@ fn as_ordinary_user(package: &Path, directory: &Path, script: &str) -> Result<Ou
         shell.args(["--reuid", &id, "--regid", &id, "--clear-groups", "sh"]);
     }
     shell.args(["-c", script]).current_dir(directory).env("HOME", directory).env("package", copy);
+    // That user's `python3` may be Debian's, which is too old for the wheel.
+    shell.env("python", format!("python{}", include_str!("../../../.python-version").trim()));
     // The user's own settings must not affect the node.
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("KAFKA_")) {
         shell.env_remove(name);

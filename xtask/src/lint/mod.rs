@@ -68,7 +68,10 @@ fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
-        let result = output(Command::new(program).args(flags).args(&files).env("NODE_PATH", &modules), directory)?;
+        let mut command = Command::new(program);
+        // tsc prints paths relative to `PWD`, which could otherwise lead through a symbolic link.
+        command.args(flags).args(&files).env("NODE_PATH", &modules).env("PWD", directory);
+        let result = output(&mut command, directory)?;
         let text = printed(&result);
         // tsc also reports on the older files that new ones import.
         let is_about_other_file = |line: &str| {
