@@ -39,7 +39,7 @@ export function filteredList(page, route, fixed, parts) {
 
 /**
  * @param {Page} page
- * @param {keyof TABS} chosen
+ * @param {keyof typeof TABS} chosen
  * @param {() => unknown} render
  */
 export function accessTab(page, chosen, render) {
