@@ -44,11 +44,10 @@ has_version() {
   found=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) && printf '%s\n' "$1" "$found" | sort --check=quiet --version-sort
 }
 
-# link_program PATH: replaces an earlier link, but never a program.
+# link_program PATH: never replaces what is there, because the owner of the machine may have put it there.
 link_program() {
   link=/usr/local/bin/${1##*/}
-  [ -L "$link" ] || [ ! -e "$link" ] || lack "$link is too old: upgrade or remove it"
-  ln -sfn "$1" "$link"
+  [ "$link" -ef "$1" ] || ln -sT "$1" "$link" || lack "$link cannot link to $1: upgrade or remove what is there"
   hash -r
 }
 
@@ -70,7 +69,7 @@ current_tool() {
 # Sets $python. A later version is not enough for the clients, because some have no wheel for it.
 current_python() {
   python=python$python_version
-  current_tool python "$python_version" "$python" python3
+  current_tool python "$python_version" "$python"
   current_tool python "$python_version" python3
 }
 
