@@ -57,14 +57,15 @@ fn check(directory: &Path, files: &[&str]) -> Result<Vec<(&'static str, String)>
         "--strict --follow-imports=silent --ignore-missing-imports --explicit-package-bases --cache-dir=/dev/null";
     let typed = select(&|file| is_javascript(file) && !is_test(file));
     let project = typescript_project(directory, &typed, &modules).map_err(|error| format!("tsconfig.json: {error}"))?;
-    let project_path = Vec::from_iter(project.path().to_str().filter(|_| !typed.is_empty()));
+    let project_path = project.path().to_str().ok_or("the path of the temporary directory is not UTF-8")?;
+    let projects = if typed.is_empty() { Vec::new() } else { vec![project_path] };
     let tools = [
         ("ruff", python.join("ruff"), words("check --no-cache"), vec!["."]),
         ("ruff format", python.join("ruff"), words("format --check --no-cache"), vec!["."]),
         ("mypy", python.join("mypy"), words(mypy), select(&|file| file.ends_with(".py") && !is_test(file))),
         ("shellcheck", "shellcheck".into(), words("--"), select(&|file| is_shell(&directory.join(file)))),
         ("eslint", modules.join(".bin/eslint"), eslint, select(&is_javascript)),
-        ("tsc", modules.join(".bin/tsc"), words("--project"), project_path),
+        ("tsc", modules.join(".bin/tsc"), words("--project"), projects),
     ];
     let mut findings = Vec::new();
     for (name, program, flags, files) in tools.into_iter().filter(|(.., files)| !files.is_empty()) {
