@@ -11,7 +11,7 @@ use crate::report::Result;
 const HEADLINE: [&str; 8] = [
     "floor",
     "versus large json --systems raftsman,kafka --replicas 1,3 --rounds 2 --records 1000000",
-    "versus load --systems raftsman --rounds 1 --seconds 10 --warm-up 5 --rates 100,5000,20000,50000",
+    "versus load --systems raftsman,kafka --rounds 1 --seconds 10 --rates 100,5000,20000,50000",
     "versus idle --systems raftsman,kafka --rounds 2 --seconds 5 --warm-up 10",
     "failover",
     "counts",

@@ -72,9 +72,11 @@ pub fn load(turn: &mut Turn) -> Result {
     let rates = given_or(&turn.options.rates, &[1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000]);
     let cluster = turn.start(NODES);
     create_everyday_topic(turn, &cluster)?;
+    // The first rate can be too low for a JVM to compile its code.
+    Load { rate: EVERYDAY_RATE, ..Load::everyday(turn, &cluster) }.start()?.write_for(turn.warm_up(true))?;
     let mut highest_rate = 0;
-    for (index, rate) in rates.into_iter().enumerate() {
-        let measured = Load { rate, ..Load::everyday(turn, &cluster) }.measure(turn, &cluster, index == 0)?;
+    for rate in rates {
+        let measured = Load { rate, ..Load::everyday(turn, &cluster) }.measure(turn, &cluster, false)?;
         turn.record(&format!("{rate} a second"), &measured.all());
         if measured.rate < rate as f64 * SATURATED_BELOW {
             break;
