@@ -198,4 +198,14 @@ mod tests {
             assert_eq!(config.mistakes(), []);
         }
     }
+
+    #[test]
+    fn the_sample_file_replicates_consumer_offsets_to_as_many_nodes_as_it_names() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy/config/server.properties");
+        for (voters, expected) in [("1@localhost:9093", 1), ("1@localhost:9093,2@localhost:9193,3@localhost:9293", 3)] {
+            let overrides = [("controller.quorum.voters".to_owned(), voters.to_owned())];
+            let (config, _) = ServerConfig::load(Some(&path), &overrides, std::iter::empty()).unwrap();
+            assert_eq!(config.offsets_topic_replication_factor, expected, "{voters}");
+        }
+    }
 }
