@@ -16,7 +16,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::errors::{ClientWriteError, ForwardReason, RaftError};
+use openraft::errors::{ClientWriteError, Fatal, ForwardReason, RaftError};
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 use openraft::{Config, Raft, SnapshotPolicy};
 use raftsman_env::time::timeout;
@@ -247,7 +247,8 @@ impl RaftNode {
         loop {
             match self.raft.client_write(entry.clone()).await.map(|written| written.data) {
                 Ok(Applied::Entry { outcome, version }) => return Proposal::Applied { outcome, version },
-                Ok(Applied::Nothing) => return Proposal::Unknown,
+                // Raft stops during an ordinary shutdown, which deserves no warning.
+                Ok(Applied::Nothing) | Err(RaftError::Fatal(Fatal::Stopped)) => return Proposal::Unknown,
                 Err(RaftError::APIError(ClientWriteError::ForwardToLeader(rejection))) => {
                     if rejection.reason == ForwardReason::NotLeader || self.leader().is_none() {
                         return Proposal::Rejected;

@@ -7,16 +7,21 @@ mod cluster;
 mod faults;
 mod history;
 
+use std::fs::{self, File};
 use std::ops::Range;
 use std::time::Duration;
 
 use raftsman_env::random::random;
 use raftsman_env::time::sleep;
+use raftsman_metadata::MetadataEntry;
 use raftsman_net::overload::slowdown;
-use raftsman_sim_env::{assert_replays, choose, for_each_seed, millis, run};
+use raftsman_sim_env::{assert_replays, choose, for_each_seed, millis, run, temporary_directory};
+use tracing::Level;
+use tracing::instrument::WithSubscriber;
 
 use self::cluster::{Cluster, Disk};
 use self::faults::Fault;
+use crate::raft::node::Proposal;
 
 const SEEDS: Range<u64> = 0..2;
 
@@ -163,5 +168,24 @@ fn a_starved_leader_that_is_cut_off_resigns_as_soon_as_any_other() {
         cluster.inject(Fault::Isolation, leader);
         sleep(Duration::from_millis(1100)).await;
         assert_eq!(cluster.running[&leader].node.state().leads_in_term, None);
+    });
+}
+
+#[test]
+fn a_proposal_during_a_shutdown_logs_no_warning() {
+    run(0, async || {
+        let mut cluster = Cluster::new(1);
+        cluster.repair().await;
+        cluster.expect_recovery().await;
+        let log = temporary_directory().join("log");
+        let warnings = tracing_subscriber::fmt().with_max_level(Level::WARN).with_writer(File::create(&log).unwrap());
+        let node = cluster.running[&1].node.clone();
+        let proposing = cluster.processes[&1].spawn(async move {
+            let entry = MetadataEntry { base_version: node.feed.image().version, records: Vec::new() };
+            node.stop().await;
+            node.propose(&entry).with_subscriber(warnings.finish()).await
+        });
+        assert_eq!(proposing.await.unwrap(), Proposal::Unknown);
+        assert_eq!(fs::read_to_string(log).unwrap(), "");
     });
 }
