@@ -199,13 +199,13 @@ mod tests {
         }
     }
 
+    /// Scripts start the sample with overrides, also for three controllers and a single broker.
     #[test]
-    fn the_sample_file_replicates_consumer_offsets_to_as_many_nodes_as_it_names() {
+    fn the_sample_file_needs_only_one_broker_for_consumer_groups() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy/config/server.properties");
-        for (voters, expected) in [("1@localhost:9093", 1), ("1@localhost:9093,2@localhost:9193,3@localhost:9293", 3)] {
-            let overrides = [("controller.quorum.voters".to_owned(), voters.to_owned())];
-            let (config, _) = ServerConfig::load(Some(&path), &overrides, std::iter::empty()).unwrap();
-            assert_eq!(config.offsets_topic_replication_factor, expected, "{voters}");
-        }
+        let voters = "1@localhost:9093,2@localhost:9193,3@localhost:9293";
+        let overrides = [("controller.quorum.voters".to_owned(), voters.to_owned())];
+        let (config, _) = ServerConfig::load(Some(&path), &overrides, std::iter::empty()).unwrap();
+        assert_eq!(config.offsets_topic_replication_factor, 1);
     }
 }
