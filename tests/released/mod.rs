@@ -1,5 +1,5 @@
-//! Checks two promises to the users of a release: its data still opens completely, and everything
-//! it offered to programs is still offered and behaves the same ([`transcripts`]).
+//! Checks two promises to the users of a release: its data still opens completely, and what the
+//! latest release offered to programs is still offered and behaves the same ([`transcripts`]).
 //!
 //! `data/` has what each release wrote and offered; [`write`] makes it. Two opt-in tests run
 //! the same checks on larger data that librdkafka wrote, which is not in the repository.

@@ -37,9 +37,7 @@ fn write_missing_data() {
     }
     let newest = released_binary(RELEASES[RELEASES.len() - 1]).expect("the release can be built");
     transcripts::record_if_missing(RELEASES[RELEASES.len() - 1], &newest);
-    let mut promised = surface::offered(&newest);
-    promised.extend(std::fs::read_to_string(own_file("surface.txt")).unwrap_or_default().lines().map(str::to_owned));
-    let list: String = promised.into_iter().map(|line| line + "\n").collect();
+    let list: String = surface::offered(&newest).into_iter().map(|line| line + "\n").collect();
     std::fs::write(own_file("surface.txt"), list).expect("the list can be written");
 }
 

@@ -8,7 +8,8 @@ use std::process::Command;
 use crate::{Need, cargo, execute, repository, target};
 
 /// The commits that count as released, the oldest first.
-pub const RELEASES: [&str; 7] = ["d5a8b3b", "30cb773", "e4909e7", "f4f9553", "afd9d94", "ff1c7f9", "079714f"];
+pub const RELEASES: [&str; 8] =
+    ["d5a8b3b", "30cb773", "e4909e7", "f4f9553", "afd9d94", "ff1c7f9", "079714f", "1784fd8"];
 
 /// The last release without the journal.
 pub const RELEASE_WITHOUT_JOURNAL: &str = "30cb773";

@@ -26,7 +26,7 @@
     <dependency>
       <groupId>raftsman</groupId>
       <artifactId>raftsman-junit</artifactId>
-      <version>0.6.0</version>
+      <version>0.7.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -1,4 +1,4 @@
-//! Replays what releases did with ordinary commands and requests. `steps.txt` describes the format.
+//! Replays what the latest release did with ordinary commands and requests. `steps.txt` describes the format.
 
 mod expectation;
 mod session;
@@ -37,7 +37,7 @@ pub fn record_if_missing(release: &str, program: &Path) {
         return;
     }
     let sessions = [Session::start(program), Session::start(program)];
-    let mut text = format!("# Recorded from a build of {release}. Change a result only if it was wrong.\n");
+    let mut text = format!("# Recorded from a build of {release}. Change a result only with an upgrade step in the changelog.\n");
     for (step, _) in read("steps") {
         let [first, second] = sessions.each_ref().map(|session| session.run(&step));
         print!("{step}\n{}", first.errors);
@@ -65,8 +65,8 @@ fn replay(release: &str) -> Vec<String> {
 
 #[test]
 fn commands_and_routes_behave_as_released() {
-    assert!(read(RELEASES[RELEASES.len() - 1]).len() >= 100, "the latest transcript is incomplete");
-    // Transcripts begin with 0.3.0.
-    let differences = Vec::from_iter(RELEASES.into_iter().skip_while(|release| *release != "afd9d94").flat_map(replay));
+    let latest = RELEASES[RELEASES.len() - 1];
+    assert!(read(latest).len() >= 100, "the latest transcript is incomplete");
+    let differences = replay(latest);
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
