@@ -80,6 +80,10 @@ impl<R: Rng> Actor<R> {
             let text = format!("{link}, although both are running: check advertised.listeners, DNS and firewalls");
             effects.push(Effect::Report(Incident { severity: Severity::Warning, text }));
         }
+        if !before.full.is_subset(&after.full) {
+            // An election may have passed over a broker that has disk space now.
+            self.reports.repeat_elections(now);
+        }
         // An earlier rebalance may have skipped a broker that can lead now.
         self.rebalance_soon(now);
         before.broken != after.broken || before.full != after.full

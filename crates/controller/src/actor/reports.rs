@@ -58,7 +58,7 @@ impl Reports {
         self.elections.first().map(|(due, _)| *due)
     }
 
-    /// Makes the elections of all leaderless partitions due now. Called on activation, because deactivating the
+    /// Makes the elections of all leaderless partitions due now. Activation needs this too, because deactivating the
     /// controller drops its queued election requests.
     pub(super) fn repeat_elections(&mut self, now: MonotonicTime) {
         self.elections = self.received.partitions.keys().map(|at| (now, *at)).collect();

@@ -82,13 +82,34 @@ impl<'a> Outage<'a> {
     pub fn elect(&self, leaderless: &PartitionImage) -> Option<Elected> {
         let eligible: Vec<BrokerId> = leaderless.elr.iter().copied().filter(|id| self.is_acceptable(*id)).collect();
         if !eligible.is_empty() {
-            return Some(Elected { leader: self.best_of_trusted(&eligible)?, is_unclean: false });
+            let has_space = Vec::from_iter(eligible.iter().copied().filter(|id| !self.may_be_full(*id)));
+            let trusted = if self.awaits_last_leader(leaderless) { has_space } else { eligible };
+            return Some(Elected { leader: self.best_of_trusted(&trusted)?, is_unclean: false });
         }
         let leader = match self.last_known_candidate(leaderless) {
             Some(last_known) => self.best_of_trusted(&[last_known]),
             None => self.elect_after_rollback(leaderless).or_else(|| self.elect_unclean(leaderless)),
         };
         leader.map(|leader| Elected { leader, is_unclean: true })
+    }
+
+    /// Whether a broker's disk is full, or a newly active controller has yet to hear from the broker.
+    fn may_be_full(&self, id: BrokerId) -> bool {
+        let context = self.election.context;
+        context.reports.fitness().is_full(id) || (context.liveness)(id) == Liveness::Unheard
+    }
+
+    /// Whether the last leader was stopped gracefully, and so is expected back. It has the records that it acknowledged
+    /// with `acks=1` while its followers were full. A full replica would discard those, and accept no write in return.
+    fn awaits_last_leader(&self, leaderless: &PartitionImage) -> bool {
+        let Some(id) = leaderless.last_known_leader.filter(|id| leaderless.elr.contains(id)) else { return false };
+        let context = self.election.context;
+        // A leader that is still active in the metadata is being removed by this decision.
+        let is_restarting = match self.image.is_active(id) {
+            true => (context.is_stopping)(id),
+            false => !context.reports.has_failed(id),
+        };
+        is_restarting && !self.is_acceptable(id) && !self.wanted.unclean
     }
 
     /// Returns the last known leader as a candidate, if the ELR is empty and that broker can serve.
@@ -234,7 +255,9 @@ impl<'a> Outage<'a> {
 
     fn most_complete(&self, candidates: &[BrokerId]) -> Option<BrokerId> {
         let best = candidates.iter().map(|id| self.position(*id, candidates)).max()?;
-        self.election.successor(candidates.iter().copied().filter(|id| self.position(*id, candidates) == best))
+        let complete = || candidates.iter().copied().filter(|id| self.position(*id, candidates) == best);
+        let with_space = complete().filter(|id| !self.election.context.reports.fitness().is_full(*id));
+        self.election.successor(with_space).or_else(|| self.election.successor(complete()))
     }
 
     /// Returns a sort key that is greater for a more complete log. If any candidate's broker is unable to report its
