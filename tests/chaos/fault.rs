@@ -185,11 +185,13 @@ impl Fault {
             return ClusterOptions {
                 dedicated_controllers: layout.dedicated_controllers,
                 has_network: true,
+                has_default_replication: true,
                 ..options
             };
         }
         ClusterOptions {
             nodes: if self == Fault::Move { 4 } else { 3 },
+            has_default_replication: !self.is_upgrade(),
             open_files: (self == Fault::OpenFiles).then_some(256),
             has_clocks: matches!(self, Fault::Clock(..)),
             has_faulty_disks: matches!(self, Fault::Disk(..) | Fault::LongOutage),

@@ -11,7 +11,9 @@ mod copies;
 #[cfg(target_env = "gnu")]
 mod counts;
 mod dashboard;
+mod default_replication;
 mod failed_directories;
+mod file_modes;
 mod formation;
 pub mod full_disk;
 mod identity;
@@ -34,6 +36,7 @@ mod stale_replicas;
 mod takeover;
 mod temporary;
 mod undelete;
+mod unmounted;
 mod voters;
 mod wiped;
 pub mod wire;

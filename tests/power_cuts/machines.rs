@@ -52,8 +52,11 @@ impl Machines {
             // Frees the space of deleted topics soon, because the disks are small.
             ("log.segment.delete.delay.ms", "1000"),
         ];
-        let options =
-            ClusterOptions { has_faulty_disks: sync_delay.is_some(), ..ClusterOptions::new(nodes, &settings) };
+        let options = ClusterOptions {
+            has_faulty_disks: sync_delay.is_some(),
+            has_default_replication: true,
+            ..ClusterOptions::new(nodes, &settings)
+        };
         let mut cluster = ProcessCluster::prepare(&options);
         if let Some(delay) = sync_delay {
             let fault = DiskFault::Slow(DiskCall::Flush, DiskFiles::All, delay);

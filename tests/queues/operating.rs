@@ -11,7 +11,7 @@ use crate::links::rig::{assert_has, at};
 #[test]
 fn health_warns_before_jobs_are_removed_and_remembers_them_after_a_restart() {
     let (mut cluster, side) = start(&options(1, &[]));
-    side.run("queues create jobs -p 1");
+    side.run("queues create jobs -p 1 -c retention.ms=518400000");
     submit(&side, vec![job(-4 * 86_400_000); 50]);
     wait_for_numbers(&side, json!({ "ready": 50, "removed": 0 }));
     side.wait_for_output("health", "raftsman topics alter jobs -c retention.ms=-1");
@@ -26,16 +26,9 @@ fn health_warns_before_jobs_are_removed_and_remembers_them_after_a_restart() {
 }
 
 #[test]
-fn single_replicas_and_dead_jobs_are_warnings() {
-    let (_cluster, side) = start(&options(2, &[("default.replication.factor", "1"), ("min.insync.replicas", "1")]));
-    for (line, is_warned) in
-        [("queues create jobs -p 1", true), ("topics create a", true), ("topics create b -r 1", false)]
-    {
-        let mut command = Command::new(raftsman_binary());
-        let output = command.args(line.split(' ')).args(["-b", &side.0.servers]).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("has a single replica"), is_warned, "{output:?}");
-    }
+fn dead_jobs_are_a_warning() {
+    let (_cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1");
     fail_jobs(&side, 3);
     side.wait_for_output("health", "Warning: group jobs in jobs: 3 jobs have become dead letters");
 }

@@ -9,7 +9,7 @@ type Facts = BTreeSet<String>;
 
 /// The features that describe the metadata's own format, in which the two systems differ.
 const RAFTSMANS_FEATURES: [&str; 3] =
-    ["feature metadata.version 30", "feature kraft.version 1", "feature raftsman.metadata.version 6"];
+    ["feature metadata.version 30", "feature kraft.version 1", "feature raftsman.metadata.version 7"];
 
 /// Kafka runs, then Raftsman, then Kafka again. Each hands over an open transaction and, with
 /// several brokers, a running reassignment.
@@ -44,7 +44,7 @@ pub fn there_and_back(layout: Layout, end: End) {
 
     run.nodes.takeover("--back");
     run.nodes.start_kafka();
-    run.complete_work(&with_own_features_of(&kafkas, &ours));
+    run.complete_work(&with_written_retention(with_own_features_of(&kafkas, &ours)));
     run.ask("verify");
 }
 
@@ -119,6 +119,19 @@ impl Run {
         assert!(lost.is_empty() && new.is_empty(), "facts that are gone: {lost:#?}\nnew facts: {new:#?}");
         self.ask("complete");
     }
+}
+
+/// A rollback writes the dynamic default of `retention.ms` to the applications' topics that have no value of their own.
+fn with_written_retention(mut facts: Facts) -> Facts {
+    let default = facts.iter().find_map(|fact| fact.strip_prefix("setting DEFAULT_BROKER: log.retention.ms="));
+    let default = default.expect("it is a required fact");
+    let topics = facts.iter().filter_map(|fact| fact.strip_prefix("topic ")?.split(' ').next());
+    let starts =
+        topics.filter(|name| !name.starts_with("__")).map(|name| format!("setting TOPIC:{name} retention.ms="));
+    let inherited = starts.filter(|start| !facts.iter().any(|fact| fact.starts_with(start)));
+    let written = Vec::from_iter(inherited.map(|start| start + default));
+    facts.extend(written);
+    facts
 }
 
 /// How some of the facts must start. Otherwise equal descriptions would prove little.

@@ -1,14 +1,11 @@
 //! The replication of internal topics in a cluster that is larger than its configuration describes.
 
+use raftsman_metadata::{DEFAULT_MIN_INSYNC_REPLICAS, DEFAULT_REPLICATION_FACTOR};
 use raftsman_protocol::messages::create_topics::CreatableTopic;
 use raftsman_settings::{node, topic};
 
 use crate::config::BrokerConfig;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
-
-/// Kafka's defaults for internal topics.
-pub(crate) const DEFAULT_REPLICATION_FACTOR: i16 = 3;
-pub(crate) const DEFAULT_MIN_ISR: i32 = 2;
 
 /// Restores Kafka's default replication of an internal topic if enough brokers have registered. The defaults were
 /// lowered to fit the number of nodes that the configuration names, but more brokers may have joined.
@@ -25,16 +22,14 @@ pub(crate) fn raise_defaults(mut new: CreatableTopic, config: &BrokerConfig, bro
         _ => return new,
     };
     let is_given = |name: &str| config.raw.contains_key(name);
-    if i16::try_from(brokers).is_ok_and(|it| it < DEFAULT_REPLICATION_FACTOR)
-        || factors.iter().any(|it| is_given(it.name()))
-    {
+    if brokers < DEFAULT_REPLICATION_FACTOR || factors.iter().any(|it| is_given(it.name())) {
         return new;
     }
-    new.replication_factor = DEFAULT_REPLICATION_FACTOR;
+    new.replication_factor = DEFAULT_REPLICATION_FACTOR as i16;
     if !min_isr.is_some_and(is_given)
         && let Some(entry) = new.configs.iter_mut().find(|it| it.name.as_str() == topic::MIN_INSYNC_REPLICAS.name())
     {
-        entry.value = Some(DEFAULT_MIN_ISR.to_string().into());
+        entry.value = Some(DEFAULT_MIN_INSYNC_REPLICAS.to_string().into());
     }
     new
 }

@@ -7,7 +7,7 @@ use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use tokio::time::{Instant, timeout_at};
 
 /// What each metadata level turns on, from level 1.
-const FEATURES: [&str; 6] = [
+const FEATURES: [&str; 7] = [
     "ACLs, SCRAM users, delegation tokens, quotas",
     "tiered storage, backups, undelete",
     "cluster links",
@@ -15,6 +15,7 @@ const FEATURES: [&str; 6] = [
     "maintenance, demotion for other causes than slowness, checks of the connections between brokers, stored limits \
      of stopped nodes",
     "groups from an identity provider",
+    "min.insync.replicas from the nodes' settings, and its default of 2, committed offsets after an undelete",
 ];
 
 pub async fn ask(server: &Client, deadline: Instant, connection_flags: &str) -> Option<Condition> {

@@ -31,11 +31,8 @@ pub fn single_replicas(cluster: &ClusterDescription, topics: &Metadata, connecti
         ));
     }
     if !others.is_empty() {
-        messages.push(format!(
-            "only one copy is kept of these topics: {}. For new topics, set default.replication.factor={factor} on all \
-             nodes. {command} --execute",
-            listed(others, MAX_NAMES)
-        ));
+        messages
+            .push(format!("only one copy is kept of these topics: {}. {command} --execute", listed(others, MAX_NAMES)));
     }
     messages.into_iter().map(|message| Condition::new(&SINGLE_REPLICA, message)).collect()
 }

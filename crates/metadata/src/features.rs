@@ -41,6 +41,9 @@ pub const STREAMS_VERSION: &str = "streams.version";
 /// with the same metadata records. Release 0.5.0 has level 1, and 0.6.0 has level 2.
 pub const BROKER_BEHAVIOR: &str = "raftsman.broker.behavior";
 
+/// Appears only in the features of a controller that is also a broker, and is never finalized.
+pub const BROKER_ROLE: &str = "raftsman.broker.role";
+
 /// The supported features, each with its lowest and highest level. `metadata.version` 30 is Kafka's
 /// `4.3-IV0`.
 pub const SUPPORTED: &[(&str, i16, i16)] = &[
@@ -51,7 +54,7 @@ pub const SUPPORTED: &[(&str, i16, i16)] = &[
     (GROUP_VERSION, 0, 1),
     (SHARE_VERSION, 0, 2),
     (STREAMS_VERSION, 0, 1),
-    (RAFTSMAN_METADATA_VERSION, 0, 6),
+    (RAFTSMAN_METADATA_VERSION, 0, 7),
 ];
 
 /// The feature levels of a new cluster.
@@ -63,12 +66,17 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
     (GROUP_VERSION, 1),
     (SHARE_VERSION, 1),
     (STREAMS_VERSION, 1),
-    (RAFTSMAN_METADATA_VERSION, 6),
+    (RAFTSMAN_METADATA_VERSION, 7),
 ];
 
 /// Returns [`SUPPORTED`] in the form that a node's registration uses.
 pub fn supported() -> Vec<FeatureRange> {
     SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect()
+}
+
+/// Returns the features that a controller reports.
+pub fn of_controller(is_broker: bool) -> Vec<FeatureRange> {
+    supported().into_iter().chain(is_broker.then(|| (BROKER_ROLE.into(), 0, 1))).collect()
 }
 
 /// Returns the levels of `feature` that a node supports, or `0..=0` if `supported` does not list the feature.
@@ -139,6 +147,17 @@ pub fn has_demotion_causes(image: &MetadataImage) -> bool {
 /// Whether the finalized feature level guarantees that every controller handles flush reports.
 pub fn has_flush_reports(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 6
+}
+
+/// Whether the finalized feature level allows the `min.insync.replicas` of each node's server.properties in the
+/// metadata. Below that level, the cluster has the value as a dynamic setting.
+pub fn has_static_min_isr(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7
+}
+
+/// Whether the finalized feature level guarantees that every group coordinator can load the offsets of deleted topics.
+pub fn has_hidden_offsets(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7
 }
 
 /// Whether a broker's release expects every other broker to connect to it, even one with which it shares nothing.

@@ -51,5 +51,6 @@ pub use raftsman_settings::Durability;
 pub use record::{MetadataRecord, PartitionChange};
 pub use replay::BrokenInvariant;
 pub use settings::{BalancerSettings, ConfigSource, ResolvedConfig, RetentionConflict, StaticSettings, ThrottledSide};
-pub use suspension::{MAX_CLOCK_SKEW_MS, Suspension, SuspensionCause, Suspensions};
+pub use settings::{DEFAULT_MIN_INSYNC_REPLICAS, DEFAULT_REPLICATION_FACTOR};
+pub use suspension::{ClockLeap, MAX_CLOCK_SKEW_MS, Suspension, SuspensionCause, Suspensions};
 pub use topic_source::{RestoredPartition, RestoredTopic, TopicSource};

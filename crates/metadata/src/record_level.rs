@@ -12,6 +12,8 @@
 //! | 4 | the time of an `Activate` record |
 //! | 5 | demotions for other causes than slowness; broken links; maintenance; the limits of nodes |
 //! | 6 | no records, but the groups of users in requests between nodes |
+//! | 7 | `NodeLimits::min_insync_replicas`, and the default minimum ISR of 2 |
+//! | 7 | the offsets of deleted topics in `__consumer_offsets` |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field
@@ -90,9 +92,10 @@ impl MetadataRecord {
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
             Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } | Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
-            Self::SetMaintenance { node: _, is_on: _ } | Self::SetNodeLimits {
-                node: _, limits: NodeLimits { partition_bytes: _, min_replication_factor: _, max_partitions: _ },
-            } => 5,
+            Self::SetNodeLimits { node: _, limits: NodeLimits { min_insync_replicas: Some(_), .. } } => 7,
+            Self::SetMaintenance { node: _, is_on: _ } | Self::SetNodeLimits { node: _, limits: NodeLimits {
+                partition_bytes: _, min_replication_factor: _, max_partitions: _, min_insync_replicas: None,
+            } } => 5,
             Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),

@@ -186,7 +186,7 @@ impl MetadataImage {
             self.demotions.remove(&broker);
             self.maintenance.remove(&broker);
             if !self.has_node(broker) {
-                self.node_limits.remove(&broker);
+                self.store_node_limits(broker, None);
             }
             self.configs.remove(&ConfigResource::broker(broker));
         }
@@ -196,14 +196,19 @@ impl MetadataImage {
         self.controllers.remove(&controller);
         if !self.brokers.contains_key(&controller) {
             self.maintenance.remove(&controller);
-            self.node_limits.remove(&controller);
+            self.store_node_limits(controller, None);
         }
     }
 
     fn set_node_limits(&mut self, node: BrokerId, limits: NodeLimits) {
         if self.has_node(node) {
-            self.node_limits.insert(node, limits);
+            self.store_node_limits(node, Some(limits));
         }
+    }
+
+    fn store_node_limits(&mut self, node: BrokerId, limits: Option<NodeLimits>) {
+        set(&mut self.node_limits, node, limits);
+        self.static_min_isr = self.node_limits.values().filter_map(|limits| limits.min_insync_replicas).max();
     }
 
     fn set_demotion(&mut self, broker: BrokerId, demotion: Option<Demotion>) {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use raftsman_metadata::{
-    BrokerRegistration, ConfigResource, ConfigResourceType, DelegationToken, MetadataImage, PartitionImage,
-    RemoteLogUse, Settings, features,
+    BrokerRegistration, ConfigResource, ConfigResourceType, DEFAULT_MIN_INSYNC_REPLICAS, DelegationToken,
+    MetadataImage, PartitionImage, Permission, RemoteLogUse, Settings, features,
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
 use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
-use crate::topic_defaults::convert_for_kafka;
+use crate::topic_defaults::{convert_for_kafka, inherited_retention};
 
 /// How far the snapshot's epoch is above Kafka's last epoch. A voter that was excluded from the migration may have been
 /// elected in later epochs, which left no trace in the other voters' logs.
@@ -64,6 +64,7 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let mut findings = Findings::default();
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
     findings.obstacles.extend(topics_in_bucket(image).into_iter().chain(cluster_links(image)));
+    findings.obstacles.extend(postponed_deliveries(image));
     report_group_acls(image, &mut findings);
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
@@ -88,17 +89,57 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     Ok(Export { position, metadata_version, snapshot, findings })
 }
 
-/// Warns of ACLs for groups of users. Kafka stores such ACLs, but its StandardAuthorizer never applies them to a user.
+/// Reports the ACLs for groups of users. Kafka stores such ACLs, but its StandardAuthorizer never applies them to a user.
 fn report_group_acls(image: &MetadataImage, findings: &mut Findings) {
-    let of_groups = image.acls.iter().filter(|(_, acl)| acl.user_group().is_some());
-    let principals: BTreeSet<&str> = of_groups.map(|(_, acl)| &*acl.principal).collect();
-    if !principals.is_empty() {
-        findings.losses.push(format!(
-            "Kafka's StandardAuthorizer ignores the ACLs of {}, so their members lose what these allow, and can gain \
-             what these deny: replace them with ACLs for users",
-            Vec::from_iter(principals).join(", ")
-        ));
-    }
+    let groups_with = |permission| {
+        let acls = image.acls.iter().filter(|(_, acl)| acl.user_group().is_some() && acl.permission == permission);
+        let principals: BTreeSet<&str> = acls.map(|(_, acl)| &*acl.principal).collect();
+        (!principals.is_empty()).then(|| Vec::from_iter(principals).join(", "))
+    };
+    findings.obstacles.extend(groups_with(Permission::Deny).map(|groups| {
+        format!(
+            "Kafka ignores the DENY entries of {groups}, so their members could gain access: start Raftsman, and \
+             replace these entries with ACLs for users"
+        )
+    }));
+    findings.losses.extend(groups_with(Permission::Allow).map(|groups| {
+        format!("Kafka ignores the ALLOW entries of {groups}, so their members lose access: add ACLs for users")
+    }));
+}
+
+/// Returns an obstacle for each setting in use that postpones the delivery of records, because Kafka has none of them.
+fn postponed_deliveries(image: &MetadataImage) -> impl Iterator<Item = String> {
+    let obstacle = |resource_type, key: &str, is_used: fn(&Settings) -> bool, effect: &str| {
+        let using = image.configs_of(resource_type).filter(|(_, settings)| is_used(settings));
+        let names = Vec::from_iter(using.map(|(name, _)| &**name)).join(", ");
+        (!names.is_empty()).then(|| {
+            format!(
+                "Kafka ignores {key} of {names}, and would {effect}: start Raftsman, let the waiting jobs finish, and \
+                 delete the setting"
+            )
+        })
+    };
+    let obstacles = [
+        obstacle(
+            ConfigResourceType::Topic,
+            topic::DELIVERY_DELAY_MS.name(),
+            |settings| topic::DELIVERY_DELAY_MS.set_in(settings).is_some_and(|delay_ms| delay_ms >= 0),
+            "deliver jobs before they are due",
+        ),
+        obstacle(
+            ConfigResourceType::Group,
+            group::SHARE_RETRY_BACKOFF_MS.name(),
+            |settings| group::SHARE_RETRY_BACKOFF_MS.set_in(settings).is_some_and(|backoff_ms| backoff_ms > 0),
+            "retry failed jobs immediately",
+        ),
+        obstacle(
+            ConfigResourceType::Group,
+            group::SHARE_DELIVERY_ORDER.name(),
+            |settings| group::SHARE_DELIVERY_ORDER.set_in(settings).is_some_and(|order| order == "key"),
+            "deliver the jobs of a key in any order",
+        ),
+    ];
+    obstacles.into_iter().flatten()
 }
 
 /// Returns an obstacle if there are cluster links. Kafka would make mirror topics writable, and would never end the
@@ -223,6 +264,9 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     let mut change = |resource: ConfigResource, change: &dyn Fn(&mut Settings)| {
         change(std::sync::Arc::make_mut(configs.entry(resource).or_default()));
     };
+    for (name, inherited) in inherited_retention(image, findings) {
+        change(ConfigResource::topic(name), &|settings| settings.extend(inherited.clone()));
+    }
     if image.topic_by_name(SHARE_STATE_TOPIC).is_some() {
         // Kafka writes incremental updates to this topic, so the topic must not be compacted.
         change(ConfigResource::topic(SHARE_STATE_TOPIC), &|settings| {
@@ -233,7 +277,8 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     if image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 {
         // If eligible leader replicas are enabled, Kafka relies on a cluster-wide `min.insync.replicas`.
         change(ConfigResource::cluster(), &|settings| {
-            settings.entry(node::MIN_INSYNC_REPLICAS.name().into()).or_insert_with(|| "1".into());
+            let value = image.cluster_min_isr().unwrap_or(DEFAULT_MIN_INSYNC_REPLICAS as i32);
+            settings.insert(node::MIN_INSYNC_REPLICAS.name().into(), value.to_string().into());
         });
     }
     let (mut records, mut left_out) = (Vec::new(), BTreeSet::new());
@@ -248,11 +293,6 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
             convert_for_kafka(&mut settings, findings);
         }
         for (key, value) in &settings {
-            if let Some(effect) = effect_on_queues(key) {
-                let name = &resource.name;
-                findings.losses.push(format!("the setting {key}={value} of {name} is left out: Kafka {effect}"));
-                continue;
-            }
             if !is_known || is_own(resource.resource_type, key) {
                 left_out.insert(key.clone());
                 continue;
@@ -269,16 +309,6 @@ fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut F
     }
     findings.losses.extend(left_out.iter().map(|key| format!("the setting {key} is left out: this Kafka lacks it")));
     records
-}
-
-/// If `key` is one of the settings that postpone the delivery of records, describes how Kafka behaves without it.
-fn effect_on_queues(key: &str) -> Option<&'static str> {
-    let effects = [
-        (topic::DELIVERY_DELAY_MS.name(), "delivers all records immediately, including those that are not due"),
-        (group::SHARE_RETRY_BACKOFF_MS.name(), "redelivers released records immediately"),
-        (group::SHARE_DELIVERY_ORDER.name(), "delivers the records of a key in any order"),
-    ];
-    effects.into_iter().find_map(|(name, effect)| (name == key).then_some(effect))
 }
 
 /// Whether a dynamic setting exists only in Raftsman. Apache Kafka rejects changes to a topic that has such a setting.

@@ -20,6 +20,9 @@ pub struct ClusterOptions {
     pub dedicated_controllers: usize,
     /// Settings of every node, which override the defaults.
     pub settings: Vec<(String, String)>,
+    /// Whether the replication settings are left to the nodes' defaults. Otherwise they are written out, as Kafka and
+    /// earlier releases need.
+    pub has_default_replication: bool,
     /// Whether each node gets its own network namespace, which needs
     /// [root](crate::Need::Root). Otherwise each gets its own loopback address.
     pub has_network: bool,
@@ -62,6 +65,14 @@ impl ClusterOptions {
         ];
         ClusterOptions { program: program.map(Path::to_owned), ends_with_thread: true, ..Self::new(nodes, &settings) }
     }
+}
+
+fn replication_settings(brokers: usize) -> [(&'static str, String); 3] {
+    [
+        ("default.replication.factor", brokers.min(3).to_string()),
+        ("offsets.topic.replication.factor", brokers.min(3).to_string()),
+        ("min.insync.replicas", if brokers >= 3 { "2" } else { "1" }.to_string()),
+    ]
 }
 
 /// A cluster of `raftsman server` processes, with its data in a temporary directory.
@@ -148,12 +159,10 @@ impl ProcessCluster {
                     ("listeners", format!("PLAINTEXT://{client},CONTROLLER://{controller}")),
                     ("controller.quorum.voters", voters.join(",")),
                     ("log.dirs", directory.join("data").display().to_string()),
-                    ("default.replication.factor", count.min(3).to_string()),
-                    ("offsets.topic.replication.factor", count.min(3).to_string()),
-                    ("min.insync.replicas", if count >= 3 { "2" } else { "1" }.to_string()),
                     ("num.network.threads", "1".to_string()),
                 ]
                 .into_iter()
+                .chain(replication_settings(count).into_iter().filter(|_| !options.has_default_replication))
                 .map(|(key, value)| (key.to_owned(), value))
                 .collect();
                 settings.extend(options.settings.iter().cloned());

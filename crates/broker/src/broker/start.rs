@@ -90,6 +90,7 @@ pub(super) fn start(
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
     let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
+    share.guard_jobs(config.node_id, config.raw.clone());
     let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
     let create_topic = own_topic_creator(&controller);
     let state = Arc::new(BrokerState {
@@ -224,10 +225,7 @@ fn acceptors(
         let listener = state.config.listener(&bound.name).ok_or_else(|| StartError::Listener(bound.name.clone()))?;
         let mut security = listener.security.clone();
         if let Some(sasl) = &security.sasl {
-            sasl.use_credentials(Arc::new(MetadataCredentials::new(
-                state.metadata.clone(),
-                state.config.token_key.clone(),
-            )));
+            MetadataCredentials::new(state.metadata.clone(), state.config.token_key.clone()).attach_to(sasl);
         }
         if security.sasl.as_ref().is_some_and(|sasl| sasl.has_scram()) {
             security.knows_users = Some(metadata_is_current(state));
@@ -366,7 +364,6 @@ fn registration(state: &BrokerState) -> Registration {
         offline_directories: state.replicas.unusable_directories(),
         boot_id: kernel_boot_id(),
         clean_shutdown_epoch: state.replicas.clean_shutdown_epoch(),
-        min_insync_replicas: config.min_insync_replicas,
         corrupt: state.replicas.corrupt(),
         durability: config.durability,
         is_cordoned: state.replicas.is_cordoned(),

@@ -22,8 +22,6 @@ pub(crate) struct Registration {
     pub(crate) boot_id: String,
     /// The epoch in the clean-shutdown marker; `BrokerEpoch::NONE` after an unclean stop.
     pub(crate) clean_shutdown_epoch: BrokerEpoch,
-    /// `min.insync.replicas` from `server.properties`.
-    pub(crate) min_insync_replicas: i32,
     /// Replicas found corrupt below their recovery point.
     pub(crate) corrupt: Vec<TopicIdPartition>,
     /// The broker's `log.durability` setting.
@@ -71,7 +69,6 @@ impl Registration {
                 .collect(),
             boot_id: self.boot_id.clone(),
             clean_shutdown_epoch: if again { last_epoch.0 } else { self.clean_shutdown_epoch.0 },
-            min_insync_replicas: self.min_insync_replicas,
             // Replicas found corrupt at startup are reported only in the first registration, because they may have been
             // repaired since.
             corrupt: if again { all(&missing.gone) } else { self.corrupt.iter().map(|at| (*at).into()).collect() },

@@ -90,8 +90,6 @@ pub struct BrokerConfig {
     pub num_partitions: i32,
     /// `default.replication.factor`. Unless `server.properties` sets it, the controller's value applies.
     pub default_replication_factor: i16,
-    /// `min.insync.replicas`. The value is stored in the metadata when the cluster's first broker registers.
-    pub min_insync_replicas: i32,
     /// `message.max.bytes`.
     pub message_max_bytes: usize,
     /// `fetch.max.bytes`: caps the record bytes in a Fetch response. The first batch may exceed the cap.
@@ -198,7 +196,6 @@ impl BrokerConfig {
             auto_create_topics: true,
             num_partitions: 1,
             default_replication_factor: 1,
-            min_insync_replicas: 1,
             message_max_bytes: 1_048_588,
             fetch_max_bytes: 55 << 20,
             reads_from_nearest: false,

@@ -69,15 +69,12 @@ impl NodeLayout {
 
 /// Lays out a cluster whose nodes are all broker and controller, with IDs from `first_id`.
 ///
-/// With three or more nodes, every topic has three replicas, of which two must be in sync. A smaller cluster could not
-/// survive the loss of a node anyway, so its topics have one replica. `overrides` come last, so that they take
-/// precedence.
+/// `overrides` come last, so that they take precedence.
 pub fn lay_out(places: Vec<NodeLocation>, first_id: i32, overrides: &[(String, String)]) -> Vec<NodeLayout> {
     let voters: Vec<String> =
         places.iter().zip(first_id..).map(|(place, id)| format!("{id}@{}", place.controller)).collect();
     let voters = voters.join(",");
-    let is_replicated = places.len() >= 3;
-    let (replicas, in_sync) = if is_replicated { ("3", "2") } else { ("1", "1") };
+    let count = places.len();
     let or_none = |address: Option<SocketAddr>| address.map_or_else(|| "none".to_owned(), |it| it.to_string());
     let layout = |(place, id): (NodeLocation, i32)| {
         let settings = [
@@ -85,9 +82,8 @@ pub fn lay_out(places: Vec<NodeLocation>, first_id: i32, overrides: &[(String, S
             (node::LISTENERS.name(), format!("PLAINTEXT://{},CONTROLLER://{}", place.clients, place.controller)),
             (node::CONTROLLER_QUORUM_VOTERS.name(), voters.clone()),
             (node::LOG_DIRS.name(), place.directory.join("data").display().to_string()),
-            (node::DEFAULT_REPLICATION_FACTOR.name(), replicas.to_owned()),
-            (node::MIN_INSYNC_REPLICAS.name(), in_sync.to_owned()),
-            (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), replicas.to_owned()),
+            // Two nodes cannot survive the loss of one anyway.
+            (node::OFFSETS_TOPIC_REPLICATION_FACTOR.name(), if count >= 3 { "3" } else { "1" }.to_owned()),
             (node::CONSOLE_LISTENER.name(), or_none(place.console)),
             (node::SCHEMA_REGISTRY_LISTENER.name(), or_none(place.registry)),
             (node::HTTP_PROXY_LISTENER.name(), or_none(place.proxy)),
@@ -136,8 +132,6 @@ mod tests {
         for node in &nodes {
             let voters = "1@127.0.0.1:10092,2@127.0.0.1:10093,3@127.0.0.1:10094";
             assert_eq!(setting(node, "controller.quorum.voters"), voters);
-            assert_eq!(setting(node, "offsets.topic.replication.factor"), "3");
-            assert_eq!(setting(node, "min.insync.replicas"), "2");
         }
         assert_eq!(setting(&nodes[1], "node.id"), "2");
         assert_eq!(setting(&nodes[1], "log.dirs"), "d/node-2/data");
@@ -148,13 +142,10 @@ mod tests {
     }
 
     #[test]
-    fn two_nodes_do_not_pretend_to_replicate() {
-        let overrides = [("num.partitions".to_owned(), "4".to_owned())];
+    fn overrides_take_precedence() {
+        let overrides = [("console.listener".to_owned(), "localhost:1".to_owned())];
         for node in lay_out(places(2), 1, &overrides) {
-            assert_eq!(setting(&node, "num.partitions"), "4");
-            assert_eq!(setting(&node, "default.replication.factor"), "1");
-            assert_eq!(setting(&node, "offsets.topic.replication.factor"), "1");
-            assert_eq!(setting(&node, "min.insync.replicas"), "1");
+            assert_eq!(setting(&node, "console.listener"), "localhost:1");
         }
     }
 }

@@ -7,17 +7,12 @@ use std::path::PathBuf;
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{count, say};
-use raftsman_settings::node;
 
-use super::growth::raise_min_insync_replicas;
 use super::layout::NODES_PORT;
 use super::node::SharedArguments;
 use super::release::Release;
 use super::rollout::{Pod, State, Target, obstacles, override_token};
 use crate::server;
-
-/// From this number of brokers on, the chart's `min.insync.replicas` is 2.
-const REPLICATED_FROM: i64 = 3;
 
 #[derive(Debug, Args)]
 pub struct BeforeUpgradeArguments {
@@ -33,9 +28,6 @@ pub struct BeforeUpgradeArguments {
     properties: Option<PathBuf>,
     #[command(flatten)]
     shared: SharedArguments,
-    /// The new min.insync.replicas, for a cluster that grows to three or more brokers.
-    #[arg(long, value_name = "NUMBER")]
-    min_insync_replicas: Option<i32>,
     /// Update the pods of a degraded cluster. The rejection names the token.
     #[arg(long, value_name = "TOKEN")]
     allow_degraded: Option<String>,
@@ -65,12 +57,6 @@ pub async fn run(arguments: &BeforeUpgradeArguments) -> Result<(), Failure> {
     check_rollout(arguments).await?;
     if pods > wanted {
         check_drained(arguments, pods).await?;
-    }
-    let has_grown = (1..REPLICATED_FROM).contains(&pods) && wanted >= REPLICATED_FROM;
-    if let Some(minimum) = arguments.min_insync_replicas.filter(|minimum| has_grown && *minimum > 1) {
-        let raised = async { raise_min_insync_replicas(&release.brokers().await?, minimum).await }.await;
-        let key = node::MIN_INSYNC_REPLICAS;
-        raised.map_err(|why| Failure::Message(format!("cannot raise {key} for the larger cluster: {why}")))?;
     }
     Ok(())
 }

@@ -7,7 +7,6 @@
 mod after_upgrade;
 mod api;
 mod before_upgrade;
-mod growth;
 mod layout;
 mod node;
 mod quorum_loss;

@@ -15,7 +15,6 @@ use super::lookup::load;
 use super::topic_changes::{TopicChanges, job_settings};
 use crate::declarative::setting_with_units;
 use crate::position::duration_ms;
-use crate::topics::actions::warn_of_single_replica;
 use crate::topics::lookup::{LogRanges, find_partitions};
 
 const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
@@ -48,7 +47,7 @@ pub struct Create {
     /// Delay every job by this time.
     #[arg(long, value_name = "DURATION", value_parser = duration_ms, conflicts_with = "max_delay")]
     delay: Option<i64>,
-    /// The topic for failed jobs. By default, dlq.QUEUE. If it is new, it keeps them for 30 days.
+    /// The topic for failed jobs. By default, dlq.QUEUE. If it is new, redriven and purged ones expire after 30 days.
     #[arg(long, value_name = "TOPIC")]
     dead_letter_topic: Option<String>,
     /// Number of partitions, which does not limit the number of workers. By default, the cluster's num.partitions.
@@ -57,7 +56,7 @@ pub struct Create {
     /// Number of replicas. By default, the cluster's default.replication.factor.
     #[arg(short, long, alias = "replicas", value_name = "COUNT")]
     replication_factor: Option<i16>,
-    /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
+    /// A setting of the queue's topic; may be repeated. A shortened retention.ms also removes unfinished jobs.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units)]
     config: Vec<(String, String)>,
     /// Use the topic even if it has records. They all become jobs, unless the share group is already past them.
@@ -154,9 +153,6 @@ pub async fn create(client: &Client, arguments: &Create, format: Format) -> Resu
     format.done("Created", "queue", name);
     complain!("Workers are share consumers of the topic {name} with group.id={name}; see `raftsman queues --help`.");
     advise_on_timeout(arguments.job_timeout);
-    if arguments.replication_factor.is_none() {
-        warn_of_single_replica(client, "queue", name).await;
-    }
     Ok(())
 }
 

@@ -194,29 +194,8 @@ async fn create(client: &Client, arguments: &Create, format: Format) -> Result<(
             created => created.map(|()| "Created")?,
         };
         format.done(result, "topic", name);
-        if result == "Created" && arguments.replication_factor.is_none() {
-            warn_of_single_replica(client, "topic", name).await;
-        }
     }
     Ok(())
-}
-
-/// Warns if the cluster's default has left the topic `name` of a new topic or queue with one copy on one of several
-/// brokers.
-pub async fn warn_of_single_replica(client: &Client, what: &str, name: &str) {
-    let metadata = match client.describe_topics(Some(&[name])).await {
-        Ok(metadata) => metadata,
-        Err(why) => return complain!("WARN cannot check the number of replicas of {what} {name}: {why}"),
-    };
-    let brokers = metadata.brokers.len();
-    let mut partitions = metadata.topics.get(name).into_iter().flat_map(|topic| &topic.partitions);
-    if brokers > 1 && partitions.any(|partition| partition.replicas.len() == 1) {
-        let wanted = brokers.min(3);
-        complain!(
-            "WARN {what} {name} has a single replica, so it does not survive the loss of a broker. `raftsman health` \
-             shows how to add replicas. In future, pass -r {wanted}, or set default.replication.factor={wanted}"
-        );
-    }
 }
 
 async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) -> Result<(), Failure> {

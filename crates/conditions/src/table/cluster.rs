@@ -124,7 +124,7 @@ kinds! {
     }
     SINGLE_REPLICA = Warning "single-replica" "Topics depend on a single broker" {
         line: Advice,
-        remedy: "Add replicas with the printed command, and set `default.replication.factor=3` on all nodes",
+        remedy: "Add replicas with the printed command",
         page: "production#checklist",
     }
     LOW_MIN_ISR = Warning "low-min-isr" "Internal topics accept writes with one copy" {
@@ -149,11 +149,6 @@ kinds! {
     GROUPS_CLAIM = Warning "groups-claim" "A group's DENY may have no effect" {
         line: Advice,
         remedy: "Set `sasl.oauthbearer.groups.claim.name` on all nodes",
-        page: "security/identity-provider",
-    }
-    GROUPS_OPTIONAL = Warning "groups-optional" "A token without groups escapes a group's DENY" {
-        line: Each("Warning"),
-        remedy: "Set `sasl.oauthbearer.groups.unknown.if.missing=true` on all nodes",
         page: "security/identity-provider",
     }
 }

@@ -1,7 +1,5 @@
 //! What a demotion does to partitions, and how it interacts with shutdowns, failures and elections.
 
-use std::sync::Arc;
-
 use raftsman_metadata::{
     Demotion, DemotionCause, MetadataImage, PartitionImage, SlowResource, Slowness, TopicImage, features,
 };
@@ -32,10 +30,13 @@ pub(super) fn ask(bench: &mut Bench, request: impl FnOnce(&Bench) -> Request) {
 
 pub(super) fn three_brokers(min_insync_replicas: i32) -> Bench {
     let mut bench = Bench::new();
-    Arc::make_mut(&mut bench.actor.config).settings.min_insync_replicas = Some(min_insync_replicas);
     bench.step(Event::ControllersSurveyed(Controllers([(BrokerId(1), Some(features::supported()))].into())));
     bench.step(Event::LeadershipGained);
     bench.commit_all();
+    let (resource, key) = (raftsman_metadata::ConfigResource::cluster(), "min.insync.replicas".into());
+    let value = Some(min_insync_replicas.to_string().into());
+    bench.log.replay_record(&raftsman_metadata::MetadataRecord::SetConfig { resource, key, value });
+    super::fitness_tests::fail_over(&mut bench);
     for broker in 1..=3 {
         ask(&mut bench, |_| register(broker));
         bench.unfence(broker);

@@ -13,9 +13,10 @@ fn controllers_are_registered_as_soon_as_the_level_is_finalized() {
         Event::ControllersSurveyed(Controllers(reports.into()))
     };
     let mut bench = Bench::new();
-    bench.step(survey(Vec::new()));
     bench.step(Event::LeadershipGained);
     bench.commit_all();
+    bench.log.features.remove(RAFTSMAN_METADATA_VERSION);
+    super::fitness_tests::fail_over(&mut bench);
     bench.step(survey(features::supported()));
     bench.commit_all();
     assert_eq!((bench.log.feature_level(RAFTSMAN_METADATA_VERSION), bench.log.controllers.len()), (0, 0));

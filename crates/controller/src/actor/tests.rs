@@ -30,11 +30,10 @@ pub(super) struct Bench {
 
 impl Bench {
     pub(super) fn new() -> Bench {
-        let settings = ClusterSettings { min_insync_replicas: Some(1), ..ClusterSettings::default() };
         let config = ActorConfig {
             node_id: BrokerId(1),
             cluster_id: "cluster".into(),
-            settings,
+            settings: ClusterSettings::default(),
             authorizer: raftsman_metadata::Authorizer::NONE,
             session_timeout: Duration::from_secs(1),
             queue_limit: 8,
@@ -201,7 +200,6 @@ pub(super) fn register(broker: i32) -> Request {
         features: features::supported(),
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
-        min_insync_replicas: None,
         corrupt: Vec::new(),
         missing: Vec::new(),
         log_durability: Durability::Flushed,

@@ -56,7 +56,6 @@ pub(super) fn register_broker(request: &pb::RegisterBrokerRequest) -> Result<Req
         features: features_from_pb(&request.features)?,
         boot_id: text(&request.boot_id),
         clean_shutdown_epoch: BrokerEpoch(request.clean_shutdown_epoch),
-        min_insync_replicas: (request.min_insync_replicas > 0).then_some(request.min_insync_replicas),
         corrupt: all(&request.corrupt, TopicIdPartition::try_from)?,
         missing: all(&request.missing, TopicIdPartition::try_from)?,
         log_durability: Durability::from(durability),

@@ -32,6 +32,14 @@ fn formed_with(second: Report) -> World {
     World::formed_by(controllers(second), ClusterSettings::default())
 }
 
+/// A cluster at level 0, whose second controller is not upgraded yet.
+fn of_earlier_release() -> World {
+    let mut world = World::new(ClusterSettings::default());
+    world.image.features.remove(RECORDS);
+    world.controllers = controllers(EARLIER_RELEASE);
+    world
+}
+
 /// Sends UpdateFeatures, and returns the error message, which is empty on success.
 fn update(world: &mut World, feature: &'static str, level: i16, upgrade_type: i8) -> String {
     let update =
@@ -44,24 +52,17 @@ fn update(world: &mut World, feature: &'static str, level: i16, upgrade_type: i8
 }
 
 #[test]
-fn a_new_cluster_has_the_level_only_if_all_controllers_support_it() {
-    for (second, level, registered) in [(Some(features::supported()), 6, 2), (EARLIER_RELEASE, 0, 0), (SILENT, 0, 0)] {
+fn a_new_cluster_has_the_highest_level_although_a_controller_is_late() {
+    for (second, registered) in [(Some(features::supported()), 2), (SILENT, 1)] {
         let image = formed_with(second).image;
-        assert_eq!((image.feature_level(RECORDS), image.controllers.len()), (level, registered));
+        assert_eq!((image.feature_level(RECORDS), image.controllers.len()), (7, registered));
         assert_eq!(image.feature_level(features::TRANSACTION_VERSION), 2);
     }
 }
 
 #[test]
-fn a_new_cluster_with_an_authorizer_has_the_level_although_a_controller_is_late() {
-    let file = [("authorizer.class.name".to_owned(), "StandardAuthorizer".to_owned())].into();
-    let world = World::formed_by(controllers(SILENT), ClusterSettings { file, ..ClusterSettings::default() });
-    assert_eq!(world.image.feature_level(RECORDS), 6);
-}
-
-#[test]
 fn a_rolling_upgrade_writes_nothing_new_until_all_nodes_support_the_level() {
-    let mut world = formed_with(EARLIER_RELEASE);
+    let mut world = of_earlier_release();
     world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
     assert!(update(&mut world, RECORDS, 1, UPGRADE).contains("Controller 2 runs an earlier release"));
     world.controllers = controllers(SILENT);
@@ -90,7 +91,7 @@ fn a_controller_that_does_not_respond_counts_with_its_registration() {
 
 #[test]
 fn nodes_of_an_earlier_release_only_hold_back_new_records() {
-    let mut world = formed_with(EARLIER_RELEASE);
+    let mut world = of_earlier_release();
     assert_eq!(update(&mut world, SHARE_VERSION, 2, UPGRADE), "");
     let request = RegisterBroker { features: vec![(features::METADATA_VERSION.into(), 30, 30)], ..registration(5, 0) };
     let outcome = world.run(&Request::RegisterBroker(request));
@@ -101,7 +102,7 @@ fn nodes_of_an_earlier_release_only_hold_back_new_records() {
 fn the_trial_replay_rejects_a_record_whose_level_is_not_finalized() {
     let record = MetadataRecord::RegisterController { controller: BrokerId(1), features: features::supported() };
     let outcome = Outcome { entries: vec![vec![record]], reply: Reply::Done(Ok(())) };
-    let rejected = outcome.check(&formed_with(EARLIER_RELEASE).image).unwrap_err();
+    let rejected = outcome.check(&of_earlier_release().image).unwrap_err();
     assert!(rejected.to_string().contains("needs raftsman.metadata.version=1"), "{rejected}");
     assert_eq!(outcome.check(&formed_with(Some(features::supported())).image).err(), None);
 }
@@ -113,5 +114,5 @@ fn a_broker_that_does_not_know_a_finalized_feature_is_rejected() {
         world.run(&Request::RegisterBroker(RegisterBroker { features: without(RECORDS), ..registration(5, 0) }));
     let Reply::RegisterBroker(Err(error)) = outcome.reply else { panic!("{outcome:?}") };
     assert_eq!(error.code, ErrorCode::UnsupportedVersion);
-    assert!(error.message.contains("broker 5 does not support raftsman.metadata.version=6"), "{error}");
+    assert!(error.message.contains("broker 5 does not support raftsman.metadata.version=7"), "{error}");
 }

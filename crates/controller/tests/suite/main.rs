@@ -13,6 +13,7 @@ mod properties;
 mod quorum;
 mod quotas;
 mod rejections;
+mod replication_defaults;
 mod support;
 mod takeover;
 mod transcripts;

@@ -56,6 +56,15 @@ fn check_elections(before: &MetadataImage, after: &MetadataImage) {
     }
 }
 
+/// Checks that a graceful shutdown elects no full replica from outside the ISR, which lacks the `acks=1` records.
+fn check_successors(before: &MetadataImage, world: &World) {
+    for change in MetadataDelta::between(before, &world.image).partitions {
+        let (Some(old), Some(now)) = (change.before, change.after) else { continue };
+        let from_elr = now.leader.filter(|leader| old.elr.contains(leader));
+        assert!(from_elr.is_none_or(|leader| !world.reports.fitness.is_full(leader)), "{old:?} {now:?}");
+    }
+}
+
 /// Checks that starting or cancelling a reassignment leaves no partition leaderless. Also checks that it loses no
 /// committed records, unless the topic allows unclean elections.
 fn check_move(before: &MetadataImage, after: &MetadataImage) {
@@ -131,14 +140,22 @@ fn run_checked(world: &mut World, request: &Request) {
     }
 }
 
-fn run_operations(ops: &[Op], min_isr: i32) {
-    let mut world = World::new(ClusterSettings { min_insync_replicas: Some(min_isr), ..with_tokens() });
+fn run_operations(ops: &[Op], min_isr: Option<i32>) {
+    let mut world = World::new(with_tokens());
+    world.settings.limits.min_insync_replicas = min_isr;
     for broker in 1..5 {
         world.start(broker);
     }
     for op in ops {
-        if let Op::Stopping(broker) = op {
-            world.stopping = [BrokerId(*broker)].into();
+        match *op {
+            Op::Stopping(broker) | Op::Shutdown(broker) => world.stopping = [BrokerId(broker)].into(),
+            Op::Full(bits) => {
+                world.reports.fitness.full = (1..6).filter(|id| bits >> id & 1 == 1).map(BrokerId).collect()
+            }
+            Op::FileMinIsr(broker, value) => {
+                world.reports.limits.entry(BrokerId(broker)).or_default().min_insync_replicas = value;
+            }
+            _ => {}
         }
         let Some(request) = request(&world, op) else { continue };
         let before = world.image.clone();
@@ -147,6 +164,9 @@ fn run_operations(ops: &[Op], min_isr: i32) {
         // that has just joined. That election is clean, although the new leader was not in the previous ISR.
         if !matches!(op, Op::Isr { .. }) {
             check_elections(&before, &world.image);
+        }
+        if matches!(op, Op::Shutdown(_)) {
+            check_successors(&before, &world);
         }
         if matches!(op, Op::Move { .. } | Op::Cancel(_) | Op::Balance { .. }) {
             check_move(&before, &world.image);
@@ -157,7 +177,7 @@ fn run_operations(ops: &[Op], min_isr: i32) {
 
 fn try_sequences(cases: u32) {
     let mut runner = TestRunner::new(ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() });
-    let result = runner.run(&(prop::collection::vec(op(), 1..100), 1..4), |(ops, min_isr)| {
+    let result = runner.run(&(prop::collection::vec(op(), 1..100), prop::option::of(1..4)), |(ops, min_isr)| {
         run_operations(&ops, min_isr);
         Ok(())
     });

@@ -2,7 +2,8 @@
 //! decides for them. `UPDATE_TRANSCRIPTS=1` rewrites the files; review the diff afterwards.
 //!
 //! A line that starts with `>` is a step, and `#` starts a comment. The lines after a step are its expected output: `+`
-//! is a record, `=` is a reply, and `-` separates two log entries.
+//! is a record, `=` is a reply, and `-` separates two log entries. The cluster starts with `min.insync.replicas=1`,
+//! unless a comment has only that setting with another value.
 
 use std::path::Path;
 
@@ -11,7 +12,7 @@ use raftsman_controller::decide::{
     AssignDirectories, ClusterSettings, DirectoryAssignment, KafkaRequest, ProposedMove, Request,
 };
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
-use raftsman_metadata::{Durability, MetadataImage};
+use raftsman_metadata::{ConfigResource, Durability, MetadataImage, MetadataRecord};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_configs::{self as replacing, AlterConfigsRequest};
 use raftsman_protocol::messages::alter_partition_reassignments::{
@@ -66,9 +67,6 @@ fn register(world: &World, words: &[&str]) -> Request {
     }
     if let Some(boot) = given("boot") {
         request.boot_id = boot.into();
-    }
-    if let Some(min) = given("min-isr") {
-        request.min_insync_replicas = Some(number(&min));
     }
     if let Some(corrupt) = given("damaged") {
         let (topic, partition) = topic_partition(&corrupt);
@@ -338,6 +336,9 @@ fn perform(world: &mut World, line: &str, written: &mut String) {
 
 fn replayed(transcript: &str) -> String {
     let mut world = World::new(ClusterSettings::default());
+    let min_isr = transcript.lines().find_map(|line| line.strip_prefix("# min.insync.replicas=")).unwrap_or("1");
+    let (resource, key) = (ConfigResource::cluster(), "min.insync.replicas".into());
+    world.image.replay_record(&MetadataRecord::SetConfig { resource, key, value: Some(min_isr.into()) });
     let mut written = String::new();
     for line in transcript.lines() {
         if let Some(step) = line.strip_prefix("> ") {

@@ -85,7 +85,8 @@ fn the_mechanisms_of_a_user_change_in_one_entry_or_not_at_all() {
 
 #[test]
 fn users_and_tokens_wait_for_their_feature_level() {
-    let mut world = World::formed_by(one_controller_is_silent(), with_tokens());
+    let mut world = World::new(with_tokens());
+    world.image.features.remove(RAFTSMAN_METADATA_VERSION);
     assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096)]), [35]);
     assert_eq!(change(&mut world, user("ann"), create_token(None, &[], -1)), Err(35));
 }
@@ -94,7 +95,7 @@ fn users_and_tokens_wait_for_their_feature_level() {
 fn initial_users_are_in_the_entry_that_forms_the_cluster_even_if_a_controller_is_late() {
     let world =
         World::formed_by(one_controller_is_silent(), ClusterSettings { initial_users: ann(), ..Default::default() });
-    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (6, &ann()));
+    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (7, &ann()));
     let records = &world.log.last().unwrap().records;
     assert!(matches!(records[..], [MetadataRecord::FormCluster { .. }, .., MetadataRecord::SetScramCredential { .. }]));
 }
@@ -140,6 +141,21 @@ fn owner_and_renewers_move_the_expiry_within_the_lifetime() {
     assert_eq!(change(&mut world, user("bob"), expire_token(&hmac, 5)), Err(66));
     assert_eq!(change(&mut world, user("bob"), expire_token(&hmac, -1)), Ok(0));
     assert!(world.image.tokens.is_empty());
+}
+
+#[test]
+fn deleting_a_users_last_credential_removes_the_tokens_that_it_owns_or_has_requested() {
+    let mut world = World::new(with_tokens());
+    assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096), ("ann", 2, 4096)]), [0]);
+    for (requester, owner) in [("ann", "User:ann"), ("ann", "User:bob"), ("bob", "User:ann"), ("bob", "User:bob")] {
+        change(&mut world, user(requester), create_token(Some(owner), &["User:ann"], -1)).unwrap();
+    }
+    assert_eq!(alter(&mut world, &[("ann", 1)], &[]), [0]);
+    assert_eq!(alter(&mut world, &[("ann", 2)], &[("ann", 1, 4096)]), [0]);
+    assert_eq!(world.image.tokens.len(), 4);
+    assert_eq!(alter(&mut world, &[("ann", 1)], &[]), [0]);
+    let left = Vec::from_iter(world.image.tokens.iter().map(|token| (&*token.requester, &*token.owner)));
+    assert_eq!(left, [("bob", "bob")]);
 }
 
 #[test]

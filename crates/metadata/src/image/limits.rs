@@ -15,6 +15,8 @@ pub struct NodeLimits {
     pub min_replication_factor: Option<i32>,
     /// `topic.max.partitions`.
     pub max_partitions: Option<i32>,
+    /// `min.insync.replicas`.
+    pub min_insync_replicas: Option<i32>,
 }
 
 /// What counts against `partitions.max.bytes`. Every node has the metadata of all topics and partitions, but only its

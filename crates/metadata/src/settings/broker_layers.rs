@@ -8,6 +8,9 @@ impl MetadataImage {
     /// Returns a broker setting's value from every configuration layer that sets it, in order of precedence. The first
     /// value is in effect, and the last is the default, if there is one.
     pub fn broker_setting_layers(&self, name: &str, broker: BrokerId, file: &StaticSettings) -> Vec<ResolvedConfig> {
+        if name == node::MIN_INSYNC_REPLICAS.name() {
+            return self.min_isr_layers(None);
+        }
         let names = with_fallbacks(name);
         let mut layers = Vec::new();
         let mut push = |name: &str, value: &str, source| {
@@ -22,10 +25,11 @@ impl MetadataImage {
             let set = names.iter().filter_map(|name| Some((name, self.config(&resource, name)?)));
             set.for_each(|(name, value)| push(name, value, source));
         }
-        // All nodes must agree on `min.insync.replicas`, so its value in server.properties is ignored.
-        if name != node::MIN_INSYNC_REPLICAS.name() {
-            let given = names.iter().filter_map(|name| Some((name, file.get(*name)?)));
-            given.for_each(|(name, value)| push(name, value, ConfigSource::StaticBrokerConfig));
+        let given = names.iter().filter_map(|name| Some((name, file.get(*name)?)));
+        given.for_each(|(name, value)| push(name, value, ConfigSource::StaticBrokerConfig));
+        if name == node::DEFAULT_REPLICATION_FACTOR.name() {
+            push(name, &self.default_replication_factor(0).to_string(), ConfigSource::DefaultConfig);
+            return layers;
         }
         let defaults = names.iter().filter_map(|name| Some((name, ConfigKey::of_node(name)?.default?)));
         defaults.for_each(|(name, value)| push(name, value, ConfigSource::DefaultConfig));

@@ -81,9 +81,11 @@ impl MetadataImage {
         broker: Option<BrokerId>,
         file: &StaticSettings,
     ) -> Vec<ResolvedConfig> {
-        self.own_layer(&ConfigResource::topic(topic), ConfigSource::TopicConfig, key)
-            .chain(self.inherited_layers(key, broker, file))
-            .collect()
+        let own = self.own_layer(&ConfigResource::topic(topic), ConfigSource::TopicConfig, key);
+        if key.name == topic::MIN_INSYNC_REPLICAS.name() {
+            return own.chain(self.min_isr_layers(self.topic_by_name(topic).map(|it| &**it))).collect();
+        }
+        own.chain(self.inherited_layers(key, broker, file)).collect()
     }
 
     /// Like [`MetadataImage::topic_setting_layers`], for a group's setting on a broker.
@@ -158,10 +160,7 @@ impl MetadataImage {
             push(s, v, ConfigSource::DynamicDefaultBrokerConfig);
         });
         for synonym in key.synonyms {
-            // All nodes must agree on `min.insync.replicas`, so its value in server.properties is ignored.
-            if let Some(value) = file.get(synonym.name).and_then(|value| key.from_file(synonym, value))
-                && key.name != topic::MIN_INSYNC_REPLICAS.name()
-            {
+            if let Some(value) = file.get(synonym.name).and_then(|value| key.from_file(synonym, value)) {
                 push(synonym, value, ConfigSource::StaticBrokerConfig);
             }
         }

@@ -8,6 +8,7 @@ mod broker_layers;
 mod cordoned;
 mod delivery_delay;
 mod layers;
+mod replication;
 mod retention_units;
 mod share_groups;
 mod throttle;
@@ -15,5 +16,6 @@ mod typed;
 
 pub use balancer::BalancerSettings;
 pub use layers::{ConfigSource, ResolvedConfig, StaticSettings};
+pub use replication::{DEFAULT_MIN_INSYNC_REPLICAS, DEFAULT_REPLICATION_FACTOR};
 pub use retention_units::RetentionConflict;
 pub use throttle::ThrottledSide;

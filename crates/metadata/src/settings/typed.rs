@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_settings::{Durability, OfGroup, OfTopic, SchemaValidation, Setting, Value, node, topic};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
-use crate::{BrokerRegistration, ConfigResource, MetadataImage, PartitionImage, TopicImage};
+use crate::{BrokerRegistration, ConfigResource, MetadataImage};
 
 /// Typed getters for dynamic settings. Each returns `None` if there is no dynamic value, without falling back to
 /// server.properties or the default.
@@ -35,13 +35,6 @@ impl MetadataImage {
 /// Getters for settings on which partition leaders and controllers must agree. The values come from the metadata,
 /// because server.properties may differ between nodes.
 impl MetadataImage {
-    /// Returns a partition's effective `min.insync.replicas`, capped at the number of replicas as in Kafka.
-    pub fn min_insync_replicas(&self, topic: &TopicImage, partition: &PartitionImage) -> usize {
-        let configured = self.topic_or_cluster(&topic.name, topic::MIN_INSYNC_REPLICAS, node::MIN_INSYNC_REPLICAS);
-        let configured = configured.and_then(|count| usize::try_from(count).ok()).unwrap_or(1);
-        configured.clamp(1, partition.replicas.len().max(1))
-    }
-
     /// The durability in force for a partition: the topic's `durability`, else the cluster's
     /// dynamic `log.durability`, else the weakest `log.durability` of the brokers that have a
     /// replica.

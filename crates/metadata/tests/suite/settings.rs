@@ -109,7 +109,8 @@ fn settings_on_which_nodes_must_agree_ignore_their_files() {
     set(&mut image, ConfigResource::topic("t"), "min.insync.replicas", "5");
     assert_eq!(image.min_insync_replicas(&topic, &state), 2, "at most the replicas");
     let file = StaticSettings::from([("min.insync.replicas".to_owned(), "3".to_owned())]);
-    assert_eq!(image.topic_config("u", None, &file).map(|config| config.min_insync_replicas), Ok(2));
+    let layers = image.broker_setting_layers("min.insync.replicas", BrokerId(1), &file);
+    assert_eq!(Vec::from_iter(layers.iter().map(|layer| &*layer.value)), ["2", "1"]);
 
     assert!(image.unclean_leader_election("t", true) && !image.unclean_leader_election("t", false));
     set(&mut image, ConfigResource::cluster(), "unclean.leader.election.enable", "false");

@@ -45,7 +45,9 @@ pub(super) fn reconfigure(
             .iter()
             .for_each(update);
     }
-    if features::has_flush_reports(before) != features::has_flush_reports(image) {
+    if features::has_flush_reports(before) != features::has_flush_reports(image)
+        || before.cluster_min_isr() != image.cluster_min_isr()
+    {
         affected.extend(assigned(image, replicas.core.me()));
     }
     let config = &replicas.core.config;

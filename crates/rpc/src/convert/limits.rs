@@ -5,14 +5,18 @@ use crate::metadata as pb;
 use crate::metadata::record::Record as Kind;
 
 impl From<NodeLimits> for pb::NodeLimits {
-    fn from(NodeLimits { partition_bytes, min_replication_factor, max_partitions }: NodeLimits) -> Self {
-        pb::NodeLimits { partition_bytes, min_replication_factor, max_partitions }
+    fn from(
+        NodeLimits { partition_bytes, min_replication_factor, max_partitions, min_insync_replicas }: NodeLimits,
+    ) -> Self {
+        pb::NodeLimits { partition_bytes, min_replication_factor, max_partitions, min_insync_replicas }
     }
 }
 
 impl From<pb::NodeLimits> for NodeLimits {
-    fn from(pb::NodeLimits { partition_bytes, min_replication_factor, max_partitions }: pb::NodeLimits) -> Self {
-        NodeLimits { partition_bytes, min_replication_factor, max_partitions }
+    fn from(
+        pb::NodeLimits { partition_bytes, min_replication_factor, max_partitions, min_insync_replicas }: pb::NodeLimits,
+    ) -> Self {
+        NodeLimits { partition_bytes, min_replication_factor, max_partitions, min_insync_replicas }
     }
 }
 

@@ -187,6 +187,7 @@ fn remote_logs_and_deleted_topics_survive_conversion() {
                 partition_bytes: Some(1 << 40),
                 min_replication_factor: Some(2),
                 max_partitions: None,
+                min_insync_replicas: Some(3),
             },
         },
         MetadataRecord::SetBrokenLinks(vec![BrokenLink { from: BrokerId(1), to: BrokerId(2) }]),

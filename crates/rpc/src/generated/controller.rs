@@ -31,9 +31,6 @@ pub struct RegisterBrokerRequest {
     /// The epoch in the clean-shutdown marker, or -1: the last stop was unclean.
     #[prost(int64, tag = "9")]
     pub clean_shutdown_epoch: i64,
-    /// From this node's file. Used only for the first registration in a cluster.
-    #[prost(int32, tag = "10")]
-    pub min_insync_replicas: i32,
     /// Corruption was found below a recovery point in these replicas, or they are gone: they leave ISR and
     /// ELR.
     #[prost(message, repeated, tag = "11")]
@@ -252,9 +249,19 @@ pub struct Suspension {
     /// Absent once an operator has confirmed it.
     #[prost(string, optional, tag = "2")]
     pub message: ::core::option::Option<::prost::alloc::string::String>,
-    /// Otherwise the cause is that logs are newer than the metadata.
+    /// Without this field and the next, the cause is that logs are newer than the metadata.
     #[prost(bool, tag = "3")]
     pub is_second_writer: bool,
+    #[prost(message, optional, tag = "4")]
+    pub clock_leap: ::core::option::Option<ClockLeap>,
+}
+/// The time of most nodes before and after it leaped ahead.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ClockLeap {
+    #[prost(int64, tag = "1")]
+    pub from_ms: i64,
+    #[prost(int64, tag = "2")]
+    pub to_ms: i64,
 }
 /// The file raftsman-metadata-position in a log directory, after a CRC-32C.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -249,6 +249,8 @@ pub struct NodeLimits {
     pub min_replication_factor: ::core::option::Option<i32>,
     #[prost(int32, optional, tag = "3")]
     pub max_partitions: ::core::option::Option<i32>,
+    #[prost(int32, optional, tag = "4")]
+    pub min_insync_replicas: ::core::option::Option<i32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SetBrokenLinks {

@@ -24,8 +24,6 @@ pub struct NodeReport {
     pub member: ::core::option::Option<super::super::raft::v1::MemberNode>,
     #[prost(bool, tag = "10")]
     pub has_authorizer: bool,
-    #[prost(int32, optional, tag = "11")]
-    pub min_insync_replicas: ::core::option::Option<i32>,
     /// Replicas with a leader epoch that the node's own copy of the metadata has not reached.
     #[prost(message, repeated, tag = "12")]
     pub newer_replicas: ::prost::alloc::vec::Vec<ReplicaEpoch>,

@@ -79,10 +79,6 @@ impl StaticValues {
     }
 
     fn ignored(&self, image: &MetadataImage) -> Vec<Condition> {
-        // The first broker's registration may still set min.insync.replicas.
-        if image.brokers.is_empty() {
-            return Vec::new();
-        }
         self.given.iter().filter_map(|given| self.condition(given, image)).collect()
     }
 
@@ -94,15 +90,13 @@ impl StaticValues {
                 format!("node {}: {name}={value} ({from}) is ignored, because {why}", self.node),
             )
         };
-        if *name == node::MIN_INSYNC_REPLICAS.name() {
-            let actual =
-                image.cluster_setting(node::MIN_INSYNC_REPLICAS).or(node::MIN_INSYNC_REPLICAS.default_value())?;
-            let why = format!("it is used only when the cluster is created. The cluster has {actual}");
-            let remedy = format!(
-                "Run `raftsman kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default \
-                 --add-config {name}={value}`, or set {actual} in the node's settings and restart it"
-            );
-            return (actual.to_string() != *value).then(|| ignored(why).with_remedy(remedy));
+        if *name == node::MIN_INSYNC_REPLICAS.name()
+            && image.cluster_setting(node::MIN_INSYNC_REPLICAS).is_none()
+            && let Some(highest) =
+                image.static_min_isr.filter(|highest| value.parse().is_ok_and(|own: i32| own < *highest))
+        {
+            let remedy = "Give all nodes the same value, and restart those that you change";
+            return Some(ignored(format!("another node's settings have {highest}")).with_remedy(remedy));
         }
         // Sample configuration files repeat many default values, so such a value is not a deliberate choice.
         if given.key.default == Some(value.as_str()) {
@@ -162,15 +156,14 @@ mod tests {
             return "invalid".into();
         };
         let values = StaticValues::of(&config);
-        let ignored = values.given.iter().filter_map(|given| values.condition(given, &image));
-        values.conditions(&image).into_iter().chain(ignored).map(|condition| condition.message).collect()
+        values.conditions(&image).into_iter().map(|condition| condition.message).collect()
     }
 
     #[test]
     fn only_settings_that_were_meant_to_have_an_effect_are_reported() {
         for (file, dynamic, expected) in [
-            ("min.insync.replicas=2", "min.insync.replicas=1", "The cluster has 1"),
-            ("min.insync.replicas=2", "", "The cluster has 1"),
+            ("min.insync.replicas=2", "min.insync.replicas=1", "min.insync.replicas=1 takes precedence"),
+            ("min.insync.replicas=2", "", ""),
             ("min.insync.replicas=2", "min.insync.replicas=2", ""),
             ("log.retention.hours=1", "log.retention.ms=5", "log.retention.ms=5 takes precedence"),
             ("log.retention.hours=1", "log.retention.ms=3600000", ""),
@@ -197,15 +190,5 @@ mod tests {
             let (config, _) = ServerConfig::load(Some(&path), &[], std::iter::empty()).unwrap();
             assert_eq!(config.mistakes(), []);
         }
-    }
-
-    /// Scripts start the sample with overrides, also for three controllers and a single broker.
-    #[test]
-    fn the_sample_file_needs_only_one_broker_for_consumer_groups() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy/config/server.properties");
-        let voters = "1@localhost:9093,2@localhost:9193,3@localhost:9293";
-        let overrides = [("controller.quorum.voters".to_owned(), voters.to_owned())];
-        let (config, _) = ServerConfig::load(Some(&path), &overrides, std::iter::empty()).unwrap();
-        assert_eq!(config.offsets_topic_replication_factor, 1);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, QuorumNode, StoppedController};
 use raftsman_log::dir::Handover;
-use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataImage, MetadataRecord};
+use raftsman_metadata::{KafkaOrigin, MetadataImage};
 use raftsman_net::listener::ListeningSocket;
 use raftsman_rpc::takeover::Running;
 use raftsman_settings::node as setting;
@@ -167,7 +167,7 @@ impl FromKafka {
                     return self.join(config, security, kafka, &address, &running);
                 }
                 Some(Instruction::Finish) => {
-                    let (image, voters) = initial_state(image, &barrier_service.barrier())?;
+                    let voters = initial_voters(&barrier_service.barrier())?;
                     let store = self
                         .store
                         .as_mut()
@@ -295,26 +295,12 @@ fn add_kafka_voters(config: &mut ServerConfig, kafka: &KafkaMetadata) {
     }
 }
 
-/// Returns the initial image and voters. Kafka may have had `min.insync.replicas` only in static configurations,
-/// but here all nodes have to agree on it.
-fn initial_state(
-    mut image: MetadataImage,
-    barrier: &Barrier,
-) -> Result<(MetadataImage, BTreeMap<u64, QuorumNode>), TakeoverError> {
-    let (resource, key) = (ConfigResource::cluster(), setting::MIN_INSYNC_REPLICAS.name());
-    let of_files = barrier.reports().filter_map(|report| report.min_insync_replicas).max();
-    if let Some(value) = of_files.filter(|_| image.config(&resource, key).is_none()) {
-        image.replay_record(&MetadataRecord::SetConfig {
-            resource,
-            key: key.into(),
-            value: Some(value.to_string().into()),
-        });
-    }
+fn initial_voters(barrier: &Barrier) -> Result<BTreeMap<u64, QuorumNode>, TakeoverError> {
     let voters = barrier.voter_reports().map(|Report { node_id, member, .. }| {
         let no_controller =
             || TakeoverError(format!("node {node_id} is a voter, but process.roles has no controller there"));
         let FirstMember { raft_id, directory_id, host, port } = member.clone().ok_or_else(no_controller)?;
         Ok((raft_id, QuorumNode { node_id: *node_id, directory_id, host, port }))
     });
-    Ok((image, voters.collect::<Result<_, TakeoverError>>()?))
+    voters.collect()
 }

@@ -30,7 +30,6 @@ pub(super) fn report(config: &ServerConfig, cluster_id: &str, direction: Directi
         retention_settings,
         without: without.map_err(|_| TakeoverError::of(settings.reject(key, "ids of nodes, as in 2,5")))?,
         has_authorizer: config.authorizer.is_some(),
-        min_insync_replicas: settings.given_number(node::MIN_INSYNC_REPLICAS).map_err(TakeoverError::of)?,
         ..Report::new(BrokerId(config.node_id), cluster_id, direction)
     })
 }

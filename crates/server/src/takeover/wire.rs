@@ -39,7 +39,6 @@ pub(super) fn to_message(report: &Report) -> pb::NodeReport {
         without: report.without.iter().map(|id| id.0).collect(),
         member,
         has_authorizer: report.has_authorizer,
-        min_insync_replicas: report.min_insync_replicas,
         retention_settings: report.retention_settings.clone().into_iter().collect(),
         newer_replicas: newer_replicas.collect(),
     }
@@ -69,7 +68,6 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
         without: message.without.into_iter().map(BrokerId).collect(),
         member: message.member.map(member).transpose()?,
         has_authorizer: message.has_authorizer,
-        min_insync_replicas: message.min_insync_replicas,
         retention_settings: message.retention_settings.into_iter().collect(),
         newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
     })

@@ -77,7 +77,6 @@ pub(crate) fn broker_config(
         auto_create_topics: settings.flag(node::AUTO_CREATE_TOPICS_ENABLE),
         num_partitions: settings.number(node::NUM_PARTITIONS)?,
         default_replication_factor: default_replication_factor(settings)?,
-        min_insync_replicas: settings.number(node::MIN_INSYNC_REPLICAS)?,
         message_max_bytes: settings.number(node::MESSAGE_MAX_BYTES)?,
         fetch_max_bytes: settings.number(node::FETCH_MAX_BYTES)?,
         reads_from_nearest: reads_from_nearest(settings),
@@ -155,8 +154,8 @@ pub(crate) fn controller_config(
         session_timeout_ms: settings.number(node::BROKER_SESSION_TIMEOUT_MS)?,
         defaults: ClusterSettings {
             num_partitions: settings.number(node::NUM_PARTITIONS)?,
-            default_replication_factor: settings.number(node::DEFAULT_REPLICATION_FACTOR)?,
-            min_insync_replicas: settings.given_number(node::MIN_INSYNC_REPLICAS)?,
+            default_replication_factor: settings.given_number(node::DEFAULT_REPLICATION_FACTOR)?,
+            is_broker: config.roles.broker,
             unclean_leader_election: settings.flag(node::UNCLEAN_LEADER_ELECTION_ENABLE),
             auto_leader_rebalance: settings.flag(node::AUTO_LEADER_REBALANCE_ENABLE),
             leader_rebalance_delay: Duration::from_secs(
@@ -309,8 +308,8 @@ mod tests {
         assert_eq!((broker.in_force["broker.id"].as_str(), broker.raw.len()), ("1", 0));
         let controller =
             controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
-        assert_eq!((controller.voters.len(), controller.defaults.min_insync_replicas), (1, None));
-        let mut defaults = ClusterSettings::default();
+        assert_eq!((controller.voters.len(), controller.defaults.limits.min_insync_replicas), (1, None));
+        let mut defaults = ClusterSettings { is_broker: true, ..ClusterSettings::default() };
         defaults.limits.partition_bytes = broker.memory.limit.map(|_| broker.memory.state_pool() as u64);
         assert_eq!(controller.defaults, defaults);
         assert_eq!((controller.advertised_port, controller.raft), (9093, RaftTimings::default()));
@@ -336,11 +335,11 @@ mod tests {
         assert_eq!(broker.high_watermark_checkpoint_interval, Duration::from_millis(50));
         assert_eq!((broker.producer_id_expiration_ms, broker.fetch_max_bytes), (9000, 2048));
         assert_eq!(broker.recovery_threads, 5);
-        assert_eq!((broker.min_insync_replicas, broker.network.num_network_threads), (2, 1));
+        assert_eq!((broker.limits.min_insync_replicas, broker.network.num_network_threads), (Some(2), 1));
         assert_eq!((broker.durability, broker.raw["log.retention.hours"].as_str()), (Durability::Written, "3"));
         let controller =
             controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
-        assert_eq!(controller.defaults.min_insync_replicas, Some(2));
+        assert_eq!(controller.defaults.limits.min_insync_replicas, Some(2));
         assert_eq!(controller.defaults.leader_rebalance_delay, Duration::from_secs(7));
         assert_eq!(controller.defaults.file["log.retention.hours"], "3");
         assert_eq!(controller.raft, RaftTimings::with_fetch_timeout(2000));

@@ -31,8 +31,8 @@ pub enum InvalidConfig {
     /// All brokers must have the same value.
     #[error("{0} cannot be set for a single broker: alter the cluster-wide default (empty broker name) instead")]
     ClusterWideOnly(String),
-    /// With eligible leader replicas, the cluster must have a value of its own (KIP-966).
-    #[error("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")]
+    /// Below that level, neither the files nor the default of 2 would take its place.
+    #[error("Cluster-level min.insync.replicas cannot be removed until raftsman.metadata.version=7 is finalized.")]
     MinInsyncReplicasNeeded,
     #[error("Invalid value {value} for configuration {name}: {reason}")]
     InvalidValue {

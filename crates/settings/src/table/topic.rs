@@ -157,7 +157,8 @@ settings! {
     MIN_INSYNC_REPLICAS: i32 = "min.insync.replicas", int(1), "1", Running, Live, Kafka,
         &[same(node::MIN_INSYNC_REPLICAS)];
         [Copied::Never, Restored::Effective, Guard::Records(Lower, WEAKENS)]
-        "Minimum ISR size for writes with acks=all, capped at the replication factor."
+        "Minimum ISR size for writes with acks=all, capped at the replication factor. Defaults to 2 with three or more \
+         replicas, except after a takeover from Kafka."
     PREALLOCATE: bool = "preallocate", BOOLEAN, "false", Running, Live, Kafka, &[same(node::LOG_PREALLOCATE)];
         [Copied::Never, Restored::IfSet, Guard::Never]
         "Preallocates disk space for each new segment."
@@ -197,6 +198,10 @@ settings! {
         [Copied::Never, Restored::IfTiered, Guard::Records(Becomes("false"), "deletes the records in object storage")]
         "Enables tiered storage, which moves old segments to object storage. Requires \
          remote.log.storage.system.enable. Not supported for compacted topics."
+    RESTORE_TIMESTAMP_MS: i64 = "restore.timestamp.ms", long(-1), "-1", Running, Live WhereSet, Raftsman;
+        [Copied::IfSet, Restored::Never, Guard::Records(Lower, DELETES)]
+        "When `raftsman restore` created the topic, in milliseconds since 1970. For older records, retention.ms counts \
+         from this time."
     RETENTION_BYTES: i64 = "retention.bytes", long(-1), "-1", Running, Live, Kafka, &[same(node::LOG_RETENTION_BYTES)];
         [Copied::EffectiveOr("-1"), Restored::Effective, Guard::Records(LowerLimit, DELETES)]
         "Size of a partition above which its oldest segments are deleted; -1 for no limit."

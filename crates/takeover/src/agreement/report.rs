@@ -52,8 +52,6 @@ pub struct Report {
     /// Set by a controller that has claimed its directories from Kafka.
     pub member: Option<FirstMember>,
     pub has_authorizer: bool,
-    /// The value of `min.insync.replicas` in the node's properties file.
-    pub min_insync_replicas: Option<i32>,
     /// The settings in a broker's properties file that provide the default for `retention.ms`.
     pub retention_settings: StaticSettings,
     /// Replicas that are ahead of the node's own copy of Kafka's metadata.
@@ -106,7 +104,6 @@ impl Report {
             without: BTreeSet::new(),
             member: None,
             has_authorizer: false,
-            min_insync_replicas: None,
             retention_settings: StaticSettings::new(),
             newer_replicas: Vec::new(),
         }

@@ -22,7 +22,12 @@
 
 {{/* Whether the values pin an image whose program lacks the newer probe and hooks. */}}
 {{- define "raftsman.hasOldImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" (and .Values.image.tag .Values.image.version | default .Values.image.tag) }}true{{ end }}
+{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" (include "raftsman.imageVersion" .) }}true{{ end }}
+{{- end }}
+
+{{/* The release that a custom image tag stands for. Empty without such a tag. */}}
+{{- define "raftsman.imageVersion" -}}
+{{ and .Values.image.tag .Values.image.version | default .Values.image.tag | default "" }}
 {{- end }}
 
 {{/* Lines of bash that stop a container whose custom tag hides such an image. */}}

@@ -5,9 +5,6 @@
 {{- $arguments := print (include "raftsman.release" .) "\n" (include "raftsman.target" .) | fromYamlArray }}
 {{- $arguments = append $arguments (print "--fixed=" (include "raftsman.fixed" .)) }}
 {{- if not (include "raftsman.hasOldImage" .) }}
-  {{- with regexFind "\nmin.insync.replicas=[0-9]+\n" (include "raftsman.serverProperties" .) }}
-    {{- $arguments = append $arguments (print "--min-insync-replicas=" (regexFind "[0-9]+" .)) }}
-  {{- end }}
   {{- with .Values.allowDegradedUpgrade }}
     {{- $arguments = append $arguments (print "--allow-degraded=" .) }}
   {{- end }}

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_metadata::{ConfigResourceType, MetadataImage};
+use raftsman_metadata::{ConfigResourceType, DEFAULT_MIN_INSYNC_REPLICAS, MetadataImage};
 use raftsman_protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
@@ -17,7 +17,6 @@ use raftsman_settings::topic::MIN_INSYNC_REPLICAS;
 use super::late_brokers::{REPLICAS, ask_controller, check, retry};
 use crate::api::BrokerState;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
-use crate::replication_defaults::DEFAULT_MIN_ISR;
 
 pub(crate) async fn raise_min_isr_of_grown_topics(state: Arc<BrokerState>) {
     let topics = [
@@ -46,10 +45,11 @@ fn has_all_replicas(image: &MetadataImage, name: &str) -> Option<bool> {
 
 async fn raise_min_isr(state: &BrokerState, name: &'static str) -> Result<(), String> {
     // A topic that does not override `min.insync.replicas` uses the cluster's setting, so there is nothing to raise.
-    if state.metadata.load().topic_setting(name, MIN_INSYNC_REPLICAS).is_none_or(|stored| stored >= DEFAULT_MIN_ISR) {
+    let stored = state.metadata.load().topic_setting(name, MIN_INSYNC_REPLICAS);
+    if stored.is_none_or(|stored| stored >= DEFAULT_MIN_INSYNC_REPLICAS as i32) {
         return Ok(());
     }
-    let value = Some(DEFAULT_MIN_ISR.to_string().into());
+    let value = Some(DEFAULT_MIN_INSYNC_REPLICAS.to_string().into());
     let resource = AlterConfigsResource {
         resource_type: ConfigResourceType::Topic as i8,
         resource_name: name.into(),
@@ -60,7 +60,7 @@ async fn raise_min_isr(state: &BrokerState, name: &'static str) -> Result<(), St
     response.responses.iter().try_for_each(|it| check(it.error_code, it.error_message.as_deref()))?;
     tracing::info!(
         topic = name,
-        "raised min.insync.replicas to {DEFAULT_MIN_ISR}, because the topic has gained replicas"
+        "raised min.insync.replicas to {DEFAULT_MIN_INSYNC_REPLICAS}, because the topic has gained replicas"
     );
     Ok(())
 }

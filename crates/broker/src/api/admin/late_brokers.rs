@@ -10,7 +10,7 @@ use futures::future::join_all;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::TASK_FAILING;
 use raftsman_env::time::sleep;
-use raftsman_metadata::{BrokerRegistration, MetadataImage};
+use raftsman_metadata::{BrokerRegistration, DEFAULT_REPLICATION_FACTOR, MetadataImage};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
@@ -21,9 +21,9 @@ use super::auto_topics::{CREATE_TIMEOUT, new_topic};
 use super::forward::{Forwarded, ask};
 use crate::api::BrokerState;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
-use crate::replication_defaults::{DEFAULT_REPLICATION_FACTOR, raise_defaults};
+use crate::replication_defaults::raise_defaults;
 
-pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR as usize;
+pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a change may keep failing before the failure is reported. Shorter failures are normal while nodes restart.
 const FAILURE_GRACE: Duration = Duration::from_secs(60);

@@ -116,7 +116,6 @@ fn run(controller: &FakeController) -> Running {
             offline_directories: 1,
             boot_id: "boot".to_owned(),
             clean_shutdown_epoch: BrokerEpoch::NONE,
-            min_insync_replicas: 2,
             corrupt: Vec::new(),
             durability: Durability::Flushed,
             is_cordoned: false,
@@ -168,7 +167,7 @@ async fn a_broker_whose_epoch_is_stale_registers_again_as_one_that_never_stopped
     controller.until(|s| s.heartbeats.last().is_some_and(|b| b.sender.as_ref().unwrap().broker_epoch == 9)).await;
     let (first, second) = controller.script(|s| (s.registrations[0].clone(), s.registrations[1].clone()));
     assert_eq!((first.clean_shutdown_epoch, second.clean_shutdown_epoch), (-1, 5));
-    assert_eq!((first.min_insync_replicas, &*first.boot_id), (2, "boot"));
+    assert_eq!(first.boot_id, "boot");
     assert_eq!(running.epochs.seen.lock()[..2], [BrokerEpoch(5), BrokerEpoch(9)]);
     assert!(running.epochs.deposed.load(Ordering::Relaxed), "its leaders stop at once");
 }

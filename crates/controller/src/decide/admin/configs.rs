@@ -20,6 +20,7 @@ use super::thread_counts::check_thread_count;
 use crate::decide::brokers::fencing::elect_leaderless;
 use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, check_not_mirrored, rejection};
 use crate::decide::partitions::election::{change_between, partitions_of, partitions_where};
+use crate::decide::partitions::min_isr::clear_elr;
 
 const MAX_VALUE_BYTES: usize = 32 * 1024;
 
@@ -187,7 +188,8 @@ fn plan(
     }
     let is_cluster = *resource == ConfigResource::cluster();
     let min_insync_replicas = node::MIN_INSYNC_REPLICAS.name();
-    if is_cluster && before.contains_key(min_insync_replicas) && !after.contains_key(min_insync_replicas) {
+    let is_removed = before.contains_key(min_insync_replicas) && !after.contains_key(min_insync_replicas);
+    if is_cluster && is_removed && !features::has_static_min_isr(image) {
         return Err(invalid(resource, &InvalidConfig::MinInsyncReplicasNeeded));
     }
     if resource.resource_type == ConfigResourceType::Topic {
@@ -407,7 +409,7 @@ pub(super) fn carry_out(context: &DecisionContext<'_>, draft: &mut Draft, resour
     // between them. If the settings came first, such a failure could leave leaders acknowledging writes under the new,
     // weaker settings, while elections still trust the old ELR and durability.
     if changed(&[topic::MIN_INSYNC_REPLICAS.name()]) {
-        clear_elr(draft, resource);
+        clear_elr(draft, (resource.resource_type == ConfigResourceType::Topic).then_some(&resource.name));
     }
     if changed(&[topic::DURABILITY.name(), node::LOG_DURABILITY.name()]) {
         let mut after = draft.image().clone();
@@ -449,21 +451,6 @@ fn disown_remote_logs(draft: &mut Draft, resource: &ConfigResource) {
         if let Some(log) = draft.image().remote_logs.get(&at).filter(|log| log.usage != RemoteLogUse::Restoring) {
             let log = RemoteLog { usage: RemoteLogUse::Backup, version: log.version + 1, ..(**log).clone() };
             draft.push(MetadataRecord::SetRemoteLog { at, log: Some(Arc::new(log)) });
-            draft.may_split();
-        }
-    }
-}
-
-/// Clears the ELRs, because eligibility depends on `min.insync.replicas` (KIP-966). Leaderless partitions keep their
-/// ELR: they commit no records whatever the setting is, and need their ELR to elect a leader.
-pub(super) fn clear_elr(draft: &mut Draft, resource: &ConfigResource) {
-    for (topic, partition) in affected_partitions(draft.image(), resource, |p| !p.elr.is_empty() && p.leader.is_some())
-    {
-        let Some(before) = topic.partition(partition) else { continue };
-        let mut after = (**before).clone();
-        after.elr.clear();
-        if let Some(change) = change_between(&topic, partition, before, &after) {
-            draft.push(MetadataRecord::ChangePartition(change));
             draft.may_split();
         }
     }

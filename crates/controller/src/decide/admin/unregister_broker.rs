@@ -8,6 +8,7 @@ use rand::Rng;
 use super::call::Call;
 use crate::decide::brokers::fencing::{Absence, leave};
 use crate::decide::context::{Decision, Draft};
+use crate::decide::partitions::min_isr::push_clearing_elr;
 
 /// Handles UnregisterBroker. The broker leaves every ISR and ELR. Its replicas stay assigned to it, in case a broker
 /// with the same ID comes back.
@@ -30,6 +31,6 @@ pub(super) fn unregister_broker(
     };
     let mut draft = Draft::new(call.context.image);
     leave(call.context, &mut draft, broker, Absence::Permanent);
-    draft.push(MetadataRecord::UnregisterBroker { broker, broker_epoch });
+    push_clearing_elr(&mut draft, MetadataRecord::UnregisterBroker { broker, broker_epoch });
     draft.finish(UnregisterBrokerResponse { error_message: None, ..Default::default() })
 }

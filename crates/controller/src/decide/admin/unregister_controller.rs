@@ -8,6 +8,7 @@ use rand::Rng;
 
 use super::call::Call;
 use crate::decide::context::{Decision, Draft};
+use crate::decide::partitions::min_isr::push_clearing_elr;
 
 /// Removes a controller's registration without changing the voter set. A controller that is still running registers
 /// again.
@@ -26,7 +27,7 @@ pub(super) fn unregister_controller(
         (ErrorCode::ControllerIdNotRegistered, format!("Controller ID {controller} is not currently registered."))
     } else {
         let mut draft = Draft::new(image);
-        draft.push(MetadataRecord::UnregisterController { controller });
+        push_clearing_elr(&mut draft, MetadataRecord::UnregisterController { controller });
         return draft.finish(UnregisterControllerResponse::default());
     };
     let error_message = Some(message.into());

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{BrokerRegistration, ConfigResource, MetadataRecord, Operation, Resource, features};
+use raftsman_metadata::{BrokerRegistration, MetadataRecord, Operation, Resource, features};
 use raftsman_protocol::messages::update_features::{
     FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
@@ -11,8 +11,8 @@ use raftsman_types::{BrokerId, ErrorCode};
 use rand::Rng;
 
 use super::call::Call;
-use super::configs::clear_elr;
 use crate::decide::context::{Decision, DecisionContext, Draft, RequestError, rejection, unsupported};
+use crate::decide::partitions::{limits, min_isr};
 
 /// The first API version with the `upgrade_type` field, which replaces `allow_downgrade`.
 const UPGRADE_TYPES_FROM: i16 = 1;
@@ -45,12 +45,16 @@ pub(super) fn update_features(
             if &*update.feature == features::ELIGIBLE_LEADER_REPLICAS_VERSION {
                 // Clear the ELRs, because a replica that was eligible at the old feature level may not be eligible at
                 // the new one.
-                clear_elr(&mut draft, &ConfigResource::cluster());
+                min_isr::clear_elr(&mut draft, None);
             }
             let name = (&update.feature).into();
             let level = update.max_version_level;
-            draft.push(MetadataRecord::SetFeatureLevel { name, level });
+            min_isr::push_clearing_elr(&mut draft, MetadataRecord::SetFeatureLevel { name, level });
         }
+    }
+    if features::has_static_min_isr(draft.image()) && !features::has_static_min_isr(call.context.image) {
+        limits::record(call.context, &mut draft);
+        min_isr::delete_initial_value(&mut draft);
     }
     draft.with_response(response(call, request, None), request.validate_only)
 }

@@ -8,6 +8,7 @@ use raftsman_types::{BrokerId, TopicIdPartition};
 use super::generations;
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
 use crate::decide::partitions::election::{Election, Target, partitions_where, without};
+use crate::decide::partitions::limits;
 use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
 /// Fences a dead broker: removes it from every ISR and moves its leaderships.
@@ -132,6 +133,8 @@ pub(in crate::decide) fn unfence(
     let is_fenced = context.image.broker(broker.broker).is_some_and(|b| b.state == BrokerState::Fenced);
     if is_fenced {
         generations::record(context, &mut draft);
+        // The broker's `min.insync.replicas` must apply before the broker can lead.
+        limits::record(context, &mut draft);
         draft.push(MetadataRecord::UnfenceBroker { broker: broker.broker, broker_epoch: broker.broker_epoch });
         let waiting = partitions_where(draft.image(), |p| p.leader.is_none() && p.has_replica(broker.broker));
         elect_leaderless(context, &mut draft, waiting);

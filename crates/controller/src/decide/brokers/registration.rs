@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use raftsman_metadata::features::{self, FeatureRange};
 use raftsman_metadata::{
-    BrokerRegistration, BrokerState, ConfigResource, Durability, MetadataImage, MetadataRecord, PartitionImage,
-    RecoveryState,
+    BrokerRegistration, BrokerState, Durability, MetadataImage, MetadataRecord, PartitionImage, RecoveryState,
 };
 use raftsman_settings::{node, topic};
 use raftsman_types::{BrokerEpoch, DirectoryId, ErrorCode, TopicIdPartition};
@@ -70,7 +69,6 @@ pub(in crate::decide) fn register(
         return Ok(Decision::unchanged(reply));
     }
     let mut draft = Draft::new(image);
-    adopt_min_insync_replicas(&mut draft, request);
     let present = present.map(|p| &**p);
     withdraw_replicas(context, &mut draft, request, present);
     let broker_epoch = BrokerEpoch(draft.next_version() as i64);
@@ -179,16 +177,6 @@ fn may_be_another(present: &BrokerRegistration, request: &RegisterBroker, livene
         Liveness::Lives => true,
         Liveness::Unheard => present.state != BrokerState::Fenced && present.listeners != request.listeners,
         Liveness::Gone => false,
-    }
-}
-
-/// Adopts the first broker's `min.insync.replicas` as the cluster default, if none was set at cluster formation.
-fn adopt_min_insync_replicas(draft: &mut Draft, request: &RegisterBroker) {
-    const KEY: &str = node::MIN_INSYNC_REPLICAS.name();
-    let is_first = draft.image().brokers.is_empty() && draft.image().config(&ConfigResource::cluster(), KEY).is_none();
-    if let Some(value) = request.min_insync_replicas.filter(|value| is_first && *value >= 1) {
-        let value = Some(value.to_string().into());
-        draft.push(MetadataRecord::SetConfig { resource: ConfigResource::cluster(), key: KEY.into(), value });
     }
 }
 

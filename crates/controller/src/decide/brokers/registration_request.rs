@@ -25,8 +25,6 @@ pub struct RegisterBroker {
     pub boot_id: Arc<str>,
     /// The broker epoch in the clean-shutdown marker. `BrokerEpoch::NONE` after an unclean stop.
     pub clean_shutdown_epoch: BrokerEpoch,
-    /// `min.insync.replicas` from the broker's server.properties. Only used while the cluster has no value.
-    pub min_insync_replicas: Option<i32>,
     /// Replicas with corruption below the recovery point, and replicas that the broker once had but has lost.
     pub corrupt: Vec<TopicIdPartition>,
     /// Assigned replicas for which the broker found no files. These replicas may never have been created.

@@ -8,10 +8,10 @@ use raftsman_sasl::TokenKey;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterSettings {
     pub num_partitions: i32,
-    pub default_replication_factor: i32,
-    /// `min.insync.replicas`, if server.properties sets it. The value is stored as a dynamic setting when this node
-    /// forms the cluster, and is ignored afterwards.
-    pub min_insync_replicas: Option<i32>,
+    /// `default.replication.factor`, if server.properties sets it.
+    pub default_replication_factor: Option<i32>,
+    /// Whether this node is also a broker.
+    pub is_broker: bool,
     pub unclean_leader_election: bool,
     pub auto_leader_rebalance: bool,
     /// The delay before leadership moves back to a preferred replica, counted from when its broker came back or it
@@ -29,7 +29,7 @@ pub struct ClusterSettings {
     /// The SCRAM users that a new cluster starts with. They are ignored once the cluster is formed.
     pub initial_users: ScramUsers,
     pub tokens: TokenSettings,
-    /// This node's limits on new partitions.
+    /// This node's limits on new partitions, and its `min.insync.replicas`.
     pub limits: NodeLimits,
     /// All settings in server.properties, by name. When a topic's settings are validated, these supply defaults for
     /// the values that the topic does not set.
@@ -40,8 +40,8 @@ impl Default for ClusterSettings {
     fn default() -> ClusterSettings {
         ClusterSettings {
             num_partitions: 1,
-            default_replication_factor: 1,
-            min_insync_replicas: None,
+            default_replication_factor: None,
+            is_broker: false,
             unclean_leader_election: false,
             auto_leader_rebalance: true,
             leader_rebalance_delay: Duration::from_secs(10),

@@ -6,13 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{
-    COORDINATOR_BUDGETS, Footprint, MetadataImage, MetadataRecord, NodeLimits, PartitionImage, TopicImage,
+    COORDINATOR_BUDGETS, Footprint, MetadataImage, MetadataRecord, NodeLimits, PartitionImage, TopicImage, features,
 };
 use raftsman_settings::node::{
     DELETED_TOPIC_RETENTION_MS, PARTITIONS_MAX_BYTES, TOPIC_MAX_PARTITIONS, TOPIC_MIN_REPLICATION_FACTOR,
 };
 use raftsman_types::{BrokerId, ErrorCode, is_internal_topic};
 
+use super::min_isr::push_clearing_elr;
 use super::reassignment::target_replicas;
 use crate::decide::context::{Decision, DecisionContext, Draft, MemoryReports, RequestError, rejection};
 
@@ -168,6 +169,8 @@ fn violation(message: String) -> Result<(), RequestError> {
 
 /// Returns the record that stores a node's limits, unless the metadata already has them or cannot hold them.
 pub fn limits_record(image: &MetadataImage, node: BrokerId, limits: NodeLimits) -> Option<MetadataRecord> {
+    let min_insync_replicas = limits.min_insync_replicas.filter(|_| features::has_static_min_isr(image));
+    let limits = NodeLimits { min_insync_replicas, ..limits };
     let record = MetadataRecord::SetNodeLimits { node, limits };
     let is_new = image.has_node(node) && image.node_limits.get(&node).copied().unwrap_or_default() != limits;
     (is_new && image.check_writable(&record).is_ok()).then_some(record)
@@ -175,10 +178,17 @@ pub fn limits_record(image: &MetadataImage, node: BrokerId, limits: NodeLimits) 
 
 pub(in crate::decide) fn record_all(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
+    record(context, &mut draft);
+    draft.finish(())
+}
+
+/// Stores the limits that the nodes have reported, and those of this controller.
+pub(in crate::decide) fn record(context: &DecisionContext<'_>, draft: &mut Draft) {
+    let active = context.image.controller.map(|(id, _)| id);
     for node in context.image.brokers.keys().chain(context.image.controllers.keys()) {
-        if let Some(record) = context.reports.limits(*node).and_then(|it| limits_record(draft.image(), *node, it)) {
-            draft.push(record);
+        let limits = context.reports.limits(*node).or((Some(*node) == active).then_some(context.settings.limits));
+        if let Some(record) = limits.and_then(|limits| limits_record(draft.image(), *node, limits)) {
+            push_clearing_elr(draft, record);
         }
     }
-    draft.finish(())
 }

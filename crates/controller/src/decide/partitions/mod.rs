@@ -10,6 +10,7 @@ pub(super) mod election;
 #[cfg(test)]
 mod election_tests;
 pub(super) mod limits;
+pub(super) mod min_isr;
 pub(super) mod outage;
 pub(super) mod placement;
 pub(super) mod reassignment;

@@ -11,11 +11,6 @@ async fn three_controllers_form_one_cluster_in_any_order() {
         let mut quorum = Quorum::of(3);
         for index in order {
             quorum.start(index);
-            if index == order[1] {
-                // Let the first two controllers, which are a majority, begin to form the cluster before the third
-                // starts.
-                quorum.nodes[order[0]].until("bound", |h| h.bound_to.is_some()).await;
-            }
         }
         quorum.until_whole().await;
         let mut ids = Vec::new();
@@ -31,7 +26,7 @@ async fn a_new_cluster_registers_the_features_of_all_its_controllers() {
     let quorum = Quorum::started(3).await;
     let mut client = quorum.nodes[0].client().await;
     let image = crate::quorum::brokers::watch(&mut client, |image| image.controllers.len() == 3).await;
-    assert_eq!(image.feature_level(features::RAFTSMAN_METADATA_VERSION), 6);
+    assert_eq!(image.feature_level(features::RAFTSMAN_METADATA_VERSION), 7);
     assert!(image.controllers.values().all(|registered| *registered == features::supported()));
 }
 
@@ -45,6 +40,7 @@ async fn a_new_cluster_has_the_initial_users_of_all_that_form_it() {
         config.defaults.initial_users.insert((name.into(), mechanism), credential.clone().into());
         quorum.nodes[index].try_start(config).unwrap();
     }
+    quorum.start(2);
     quorum.nodes[0].until("formed", |h| h.cluster_id.is_some()).await;
     let mut client = quorum.nodes[0].client().await;
     let image = crate::quorum::brokers::watch(&mut client, |image| image.cluster_id.is_some()).await;
@@ -52,14 +48,13 @@ async fn a_new_cluster_has_the_initial_users_of_all_that_form_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_minority_forms_nothing() {
+async fn nothing_forms_while_a_voter_is_silent() {
     let mut quorum = Quorum::of(3);
-    quorum.start(1);
-    let waited = raftsman_env::time::timeout(std::time::Duration::from_secs(2), quorum.active()).await;
-    assert!(waited.is_err(), "one of three must not form a cluster");
-    assert_eq!(quorum.nodes[1].health().voters, 0);
     quorum.start(0);
-    quorum.active().await;
+    quorum.start(1);
+    assert_nothing_forms(&quorum).await;
+    quorum.start(2);
+    quorum.until_whole().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -234,27 +229,26 @@ async fn a_single_controller_that_lost_its_log_says_so_and_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn controllers_that_lost_their_logs_join_but_never_form_a_cluster() {
-    let mut quorum = Quorum::of(3);
-    // Two of three controllers are a majority, but these two were in a cluster before, so they must not form a new one.
-    for index in [0, 1] {
-        let config = ControllerConfig { earlier_life: Some("of before".into()), ..quorum.config(index) };
-        quorum.nodes[index].try_start(config).unwrap();
+async fn nothing_forms_if_a_voter_has_lost_its_log() {
+    for lost in [0, 2] {
+        let mut quorum = Quorum::of(3);
+        for index in 0..3 {
+            let earlier_life = (index == lost).then(|| "of before".into());
+            let config = ControllerConfig { earlier_life, ..quorum.config(index) };
+            quorum.nodes[index].try_start(config).unwrap();
+        }
+        assert_nothing_forms(&quorum).await;
     }
-    assert_nothing_forms(&quorum).await;
-    // The third controller does not form a cluster with them either.
-    quorum.start(2);
-    assert_nothing_forms(&quorum).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_controller_that_lost_its_log_rejoins() {
-    let mut quorum = Quorum::of(3);
+    let mut quorum = Quorum::started(3).await;
+    quorum.nodes[0].stop();
+    quorum.nodes[0].wipe();
     let config = ControllerConfig { earlier_life: Some("of before".into()), ..quorum.config(0) };
     quorum.nodes[0].try_start(config).unwrap();
-    quorum.start(1);
-    quorum.start(2);
-    quorum.until_whole().await;
+    quorum.nodes[0].until("back", |h| h.metadata_version > 0 && h.voters == 3 && h.learners == 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -264,6 +258,7 @@ async fn nothing_forms_from_different_lists_until_they_agree() {
     config.voters.push(Voter { node_id: BrokerId(4), host: "127.0.0.1".into(), port: 1 });
     config.voters.reverse();
     quorum.start(0);
+    quorum.start(2);
     quorum.nodes[1].try_start(config).unwrap();
     assert_nothing_forms(&quorum).await;
     quorum.nodes[1].stop();

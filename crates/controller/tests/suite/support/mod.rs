@@ -199,7 +199,6 @@ pub fn registration(broker: i32, start: u8) -> RegisterBroker {
         features: features::supported(),
         boot_id: "boot".into(),
         clean_shutdown_epoch: BrokerEpoch::NONE,
-        min_insync_replicas: None,
         corrupt: Vec::new(),
         missing: Vec::new(),
         log_durability: Durability::Flushed,

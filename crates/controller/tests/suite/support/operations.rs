@@ -30,35 +30,88 @@ pub enum Disks {
 
 #[derive(Debug, Clone)]
 pub enum Op {
-    Register { broker: i32, start: u8, disks: Disks, boot: bool, clean: bool, written: bool, corrupt: bool },
+    Register {
+        broker: i32,
+        start: u8,
+        disks: Disks,
+        boot: bool,
+        clean: bool,
+        written: bool,
+        corrupt: bool,
+    },
     Unfence(i32),
     Fence(i32),
     Shutdown(i32),
     Unregister(i32),
     DiskOffline(i32, u8),
-    Create { name: u8, partitions: i32, replicas: i16 },
+    Create {
+        name: u8,
+        partitions: i32,
+        replicas: i16,
+    },
     Delete(u8),
     Grow(u8, i32),
-    Isr { pick: u8, members: u8, stale: bool, recovered: bool },
-    MinIsr { topic: Option<u8>, value: Option<i32> },
-    Unclean { topic: Option<u8>, on: bool },
-    Durability { topic: Option<u8>, written: bool },
-    Move { pick: u8, to: Vec<i32> },
+    Isr {
+        pick: u8,
+        members: u8,
+        stale: bool,
+        recovered: bool,
+    },
+    MinIsr {
+        topic: Option<u8>,
+        value: Option<i32>,
+    },
+    FileMinIsr(i32, Option<i32>),
+    Unclean {
+        topic: Option<u8>,
+        on: bool,
+    },
+    Durability {
+        topic: Option<u8>,
+        written: bool,
+    },
+    Move {
+        pick: u8,
+        to: Vec<i32>,
+    },
     Cancel(u8),
-    User { name: u8, mechanism: i8, is_set: bool },
+    User {
+        name: u8,
+        mechanism: i8,
+        is_set: bool,
+    },
     CreateToken(i64),
-    ExpireToken { pick: u8, period_ms: i64 },
+    ExpireToken {
+        pick: u8,
+        period_ms: i64,
+    },
     Balancer(bool),
-    Balance { pick: u8, to: Vec<i32> },
-    Assign { pick: u8, broker: i32, disk: u8, failed: bool },
+    Balance {
+        pick: u8,
+        to: Vec<i32>,
+    },
+    Assign {
+        pick: u8,
+        broker: i32,
+        disk: u8,
+        failed: bool,
+    },
     FenceStalled(i32),
     Elr(bool),
     Cordon(i32, bool),
     Stopping(i32),
+    /// The brokers whose disks are full, as a bit set.
+    Full(u8),
     Rebalance,
-    Elect { unclean: bool },
+    Elect {
+        unclean: bool,
+    },
     ProducerIds(i32),
-    Quota { entity: u8, kind: usize, value: Option<f64> },
+    Quota {
+        entity: u8,
+        kind: usize,
+        value: Option<f64>,
+    },
 }
 
 fn broker() -> impl Strategy<Value = i32> {
@@ -88,6 +141,7 @@ pub fn op() -> impl Strategy<Value = Op> {
         8 => (any::<u8>(), any::<u8>(), prop::bool::weighted(0.1), flag)
             .prop_map(|(pick, members, stale, recovered)| Op::Isr { pick, members, stale, recovered }),
         1 => (prop::option::of(0..4u8), prop::option::of(1..4i32)).prop_map(|(topic, value)| Op::MinIsr { topic, value }),
+        2 => (broker(), prop::option::of(1..4i32)).prop_map(|(broker, value)| Op::FileMinIsr(broker, value)),
         1 => (prop::option::of(0..4u8), flag).prop_map(|(topic, on)| Op::Unclean { topic, on }),
         1 => (prop::option::of(0..4u8), flag).prop_map(|(topic, written)| Op::Durability { topic, written }),
         5 => (pick, replicas()).prop_map(|(pick, to)| Op::Move { pick, to }),
@@ -102,6 +156,7 @@ pub fn op() -> impl Strategy<Value = Op> {
         1 => flag.prop_map(Op::Elr),
         1 => (broker(), flag).prop_map(|(broker, on)| Op::Cordon(broker, on)),
         1 => broker().prop_map(Op::Stopping),
+        2 => pick.prop_map(Op::Full),
         1 => Just(Op::Rebalance),
         1 => flag.prop_map(|unclean| Op::Elect { unclean }),
         1 => broker().prop_map(Op::ProducerIds),
@@ -233,6 +288,8 @@ pub fn request(world: &World, op: &Op) -> Option<Request> {
             let token = world.image.tokens.iter().nth(usize::from(*pick) % world.image.tokens.len().max(1))?;
             world.forwarded(2, expire_token(&world.settings.tokens.key.as_ref()?.hmac(&token.id), *period_ms))
         }
+        Op::Full(_) => return None,
+        Op::FileMinIsr(..) => Request::RecordLimits,
         Op::Rebalance => Request::RebalanceLeaders,
         Op::ProducerIds(broker) => Request::AllocateProducerIds(world.reference(*broker)),
         Op::Quota { entity, kind, value } => {

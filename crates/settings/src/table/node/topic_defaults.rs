@@ -12,10 +12,12 @@ settings! {
     NUM_PARTITIONS: i32 = "num.partitions", int(1), "1", AtStart, Live, Kafka;
         "Default partition count of new topics."
     DEFAULT_REPLICATION_FACTOR: i32 = "default.replication.factor", INT, "1", AtStart, Live, Kafka;
-        "Default replication factor of new topics."
+        "Default replication factor of new topics. Defaults to 3 with three or more brokers, except after a takeover \
+         from Kafka."
     MIN_INSYNC_REPLICAS: i32 = "min.insync.replicas", int(1), "1", ClusterWide, Live, Kafka;
-        "Default minimum ISR size for writes with acks=all. The value in server.properties is used only when the \
-         cluster is created. After that, change the cluster-wide default with kafka-configs."
+        "Default minimum ISR size for writes with acks=all. Defaults to 2 for partitions with three or more replicas, \
+         except after a takeover from Kafka. If no dynamic value is set, the highest value in any node's \
+         server.properties applies."
     UNCLEAN_LEADER_ELECTION_ENABLE: bool = "unclean.leader.election.enable", BOOLEAN, "false", ClusterWide, Live, Kafka;
         "Topic default for whether an out-of-sync replica may become leader as a last resort, which can lose \
          acknowledged records."
