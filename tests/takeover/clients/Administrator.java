@@ -116,7 +116,7 @@ final class Administrator {
         admin.deleteTopics(List.of("removed")).all().get();
         set(ConfigResource.Type.TOPIC, Writers.EVENTS, "max.message.bytes", "200000" + round);
         set(ConfigResource.Type.BROKER, "", "log.retention.ms", "100000000" + round);
-        set(ConfigResource.Type.BROKER, "" + brokers.get(0), "log.cleaner.delete.retention.ms", "9000000" + round);
+        set(ConfigResource.Type.BROKER, "" + brokers.get(0), "log.flush.interval.messages", "9000000" + round);
         if (cluster.has("three-brokers")) {
             throttle("1000");
             awaitAllBrokers();

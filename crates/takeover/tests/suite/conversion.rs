@@ -1,5 +1,5 @@
 use raftsman_metadata::{
-    Acl, ConfigResource, MetadataImage, MetadataRecord, Operation, PartitionImage, Resource, StaticSettings,
+    Acl, ConfigResource, MetadataImage, MetadataRecord, Operation, PartitionImage, Permission, Resource, StaticSettings,
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_takeover::kraft::{KafkaMetadata, KafkaRecord, LogReader};
@@ -247,10 +247,6 @@ fn kafka_gets_back_what_it_had() {
     image.replay_record(&MetadataRecord::SetConfig { resource, key: "durability".into(), value });
     let (export, after) = exported(&image, false);
     assert_one(&export.findings.losses, "durability");
-    let (mut delayed, _) = imported(&before);
-    let settings = [("delivery.delay.ms".into(), "0".into())];
-    delayed.configs.insert(ConfigResource::topic("orders"), std::sync::Arc::new(settings.into()));
-    assert_one(&exported(&delayed, false).0.findings.losses, "of orders is left out: Kafka delivers all records");
     assert!(after.position.epoch > before.position.epoch && after.position.end_offset > 101);
     assert!(after.brokers.values().map(|it| (it.broker_epoch, it.fenced)).eq([(11, true), (12, true), (13, true)]));
     let partition = &after.topics[&TopicId(ORDERS)].partitions[&0];
@@ -308,9 +304,84 @@ fn a_rollback_leaves_out_and_reports_each_broker_setting_that_kafka_lacks() {
 }
 
 #[test]
-fn acls_of_groups_are_reported_as_lost() {
-    let (mut image, _) = imported(&kafka([]));
-    let acl = Acl { principal: "Group:guests".into(), ..Acl::deny("", Operation::All, Resource::Topic("orders")) };
-    image.acls = [acl].into_iter().collect();
-    assert_one(&exported(&image, false).0.findings.losses, "Group:guests");
+fn a_groups_deny_blocks_a_rollback_and_its_allow_is_reported_as_lost() {
+    let findings = |permission| {
+        let (mut image, _) = imported(&kafka([]));
+        let denial = Acl::deny("", Operation::All, Resource::Topic("orders"));
+        image.acls = [Acl { principal: "Group:guests".into(), permission, ..denial }].into_iter().collect();
+        exported(&image, false).0.findings
+    };
+    assert_one(&findings(Permission::Deny).obstacles, "DENY entries of Group:guests");
+    let of_allow = findings(Permission::Allow);
+    assert_one(&of_allow.losses, "ALLOW entries of Group:guests");
+    assert_eq!(of_allow.rejection(), None);
+}
+
+#[test]
+fn a_setting_that_postpones_jobs_blocks_a_rollback_while_it_has_an_effect() {
+    for (resource, key, in_use, unused) in [
+        (ConfigResource::topic("orders"), "delivery.delay.ms", "0", "-1"),
+        (ConfigResource::group("orders"), "share.retry.backoff.ms", "1", "0"),
+        (ConfigResource::group("orders"), "share.delivery.order", "key", "none"),
+    ] {
+        let findings = |value: &str| {
+            let (mut image, _) = imported(&kafka([]));
+            image.configs.insert(resource.clone(), std::sync::Arc::new([(key.into(), value.into())].into()));
+            exported(&image, false).0.findings
+        };
+        assert_one(&findings(in_use).obstacles, &format!("Kafka ignores {key} of orders"));
+        assert_eq!(findings(unused).rejection(), None, "{key}");
+    }
+}
+
+#[test]
+fn topics_keep_their_retention_if_kafka_ignores_the_dynamic_defaults() {
+    let (cluster, broker) = (ConfigResource::cluster(), ConfigResource::broker(BrokerId(1)));
+    let orders = ConfigResource::topic("orders");
+    for (stored, expected) in [
+        (vec![(&cluster, "log.retention.hours=1"), (&cluster, "log.roll.ms=5")], "retention.ms=3600000"),
+        (vec![(&cluster, "log.retention.ms=5"), (&orders, "retention.ms=4")], "retention.ms=4"),
+        (vec![(&cluster, "log.retention.ms=5"), (&broker, "log.retention.ms=4")], "retention.ms=5"),
+        (vec![(&cluster, "log.retention.bytes=5"), (&broker, "log.retention.bytes=-1")], "retention.bytes=-1"),
+        (vec![(&cluster, "log.cleanup.policy=compact,")], "cleanup.policy=compact"),
+        // The other brokers may keep more.
+        (vec![(&broker, "log.retention.ms=4")], ""),
+    ] {
+        let (mut image, _) = imported(&kafka([]));
+        for (resource, pair) in &stored {
+            let (key, value) = pair.split_once('=').unwrap();
+            let resource = ConfigResource::clone(resource);
+            image.replay_record(&MetadataRecord::SetConfig { resource, key: key.into(), value: Some(value.into()) });
+        }
+        let settings = exported(&image, false).1.configs.remove(&(2, "orders".into())).into_iter().flatten();
+        let found = Vec::from_iter(settings.map(|(key, value)| format!("{key}={value}"))).join(" ");
+        assert_eq!(found, expected, "{stored:?}");
+    }
+}
+
+#[test]
+fn no_combination_of_dynamic_defaults_lets_kafka_shorten_a_retention() {
+    let file = StaticSettings::from([("log.retention.ms".to_owned(), "2".to_owned())]);
+    let values = [None, Some("1"), Some("3"), Some("4"), Some("-1")];
+    let brokers = ids([1, 2, 3]);
+    let resources =
+        Vec::from_iter(brokers.iter().copied().map(ConfigResource::broker).chain([ConfigResource::cluster()]));
+    for combination in 0..values.len().pow(4) {
+        let (mut image, _) = imported(&kafka([]));
+        for (digit, resource) in (0..).zip(&resources) {
+            let value = values[combination / values.len().pow(digit) % values.len()].map(Into::into);
+            let (resource, key) = (resource.clone(), "log.retention.ms".into());
+            image.replay_record(&MetadataRecord::SetConfig { resource, key, value });
+        }
+        // Any replica can become the leader, so the shortest retention is all that a consumer can rely on.
+        let shortest = |image: &MetadataImage| {
+            let on_broker = |id: &BrokerId| image.topic_config("orders", Some(*id), &file).unwrap().retention_ms;
+            brokers.iter().map(|id| on_broker(id).cast_unsigned()).min()
+        };
+        let (mut ignoring, _) = imported(&exported(&image, false).1);
+        for resource in &resources {
+            ignoring.configs.remove(resource);
+        }
+        assert!(shortest(&ignoring) >= shortest(&image), "{:?}", image.configs);
+    }
 }
