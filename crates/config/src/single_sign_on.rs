@@ -94,19 +94,13 @@ fn rules(config: &ServerConfig, issuer: &str, node_names: NodeNames) -> Result<I
 }
 
 fn groups_claim(config: &ServerConfig) -> Result<Option<GroupsClaim>, ConfigError> {
-    let setting = node::SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING;
-    let is_unknown_if_missing = values_of(config, setting).any(|text| setting.parse(text) == Some(true));
     let Some(name) = claim(config, node::CONSOLE_OIDC_GROUPS_CLAIM_NAME, node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME)?
     else {
-        let why = format!("{setting} has no effect without it");
-        let missing = ConfigError::Missing { key: node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name(), why };
-        return if is_unknown_if_missing { Err(missing) } else { Ok(None) };
+        return Ok(None);
     };
     let invalid = |expected| ConfigError::Contradiction(format!("the console's groups claim must be {expected}"));
     let delimiter = values_of(config, node::SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER).next();
-    let mut claim = GroupsClaim::parse(name).map_err(invalid)?.with_delimiter(delimiter);
-    claim.is_unknown_if_missing = is_unknown_if_missing;
-    Ok(Some(claim))
+    Ok(Some(GroupsClaim::parse(name).map_err(invalid)?.with_delimiter(delimiter)))
 }
 
 /// What is set for each of the broker's listeners, for the whole node or with a listener's prefix.

@@ -125,7 +125,8 @@ fn explained(error: ClientError) -> Failure {
         Some(ErrorCode::DelegationTokenAuthDisabled) => "set the same delegation.token.secret.key on all nodes",
         Some(ErrorCode::DelegationTokenRequestNotAllowed) => {
             "authenticate with SASL or a client certificate, not with a token; pass the credentials with \
-             --command-config. A user with groups from an identity provider cannot create tokens"
+             --command-config. A user with groups from an identity provider cannot create tokens, nor can one whose \
+             OAuth token lacks the groups claim"
         }
         Some(ErrorCode::DelegationTokenAuthorizationFailed) => {
             "a token for another user needs CreateTokens on that user"

@@ -14,7 +14,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::certificates::Certificates;
 use crate::conditions::sampling::Sampler;
-use crate::conditions::{connections, group_denials, services, settings, signing_keys, voters};
+use crate::conditions::{connections, services, settings, signing_keys, voters};
 use crate::directories::Directories;
 use crate::node_security::NodeSecurity;
 use crate::self_check::{AdvertisedAddress, warn_of_unreachable};
@@ -233,7 +233,6 @@ async fn report_conditions(
     conditions.watch(&node_id, |node| Vec::from_iter(connections::of_accept_errors(*node)));
     services::report_closed_listeners(conditions, config, security);
     signing_keys::watch(conditions, node, &security.listeners);
-    let _denials = group_denials::watch(conditions, security, metadata.clone());
     if let Some(threads) = broker.and_then(BrokerHandle::network_threads) {
         connections::watch(conditions, node, threads);
     }

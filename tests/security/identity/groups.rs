@@ -233,10 +233,12 @@ fn new_groups_apply_to_an_open_fetch_session_and_to_a_proxy_consumer() {
 fn a_delegation_token_misses_no_deny() {
     let rig = Rig::with_denied_guests();
     let create = "kafka-delegation-tokens --create --max-life-time-period -1";
-    assert!(rig.run(&rig.token(&["guests"]), create).unwrap_err().contains("with groups"));
+    for token in [rig.token(&["guests"]), rig.issuer.token("alice")] {
+        assert!(rig.run(&token, create).unwrap_err().contains("with groups"));
+    }
     // Neither user has groups yet, and only alice has a password.
     for (owner, is_allowed) in [("ann", false), ("alice", true)] {
-        let created = rig.run(&rig.issuer.token(owner), create).unwrap();
+        let created = rig.run(&rig.issuer.token_with_all(&json!({ "sub": owner, "groups": [] })), create).unwrap();
         let row = Vec::from_iter(created.trim().lines().last().unwrap().split_whitespace());
         let properties = format!(
             "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
@@ -293,8 +295,8 @@ fn a_stream_ends_when_its_token_expires() {
     let path = &format!("/v3/clusters/{}/topics/orders/records", clusters["data"][0]["cluster_id"].as_str().unwrap());
     // On a slow machine, a token can expire before its stream begins.
     let (token, mut lines) = wait_until_some("a stream to begin", WAIT_TIMEOUT, || {
-        let token =
-            rig.issuer.token_with("exp", &json!(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3));
+        let expires = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() + 3;
+        let token = rig.issuer.token_with_all(&json!({ "exp": expires, "groups": [] }));
         let headers =
             &format!("Authorization: Bearer {token}\nContent-Type: application/json\nTransfer-Encoding: chunked");
         let mut stream = http::Request { method: "POST", path, headers, body: "" }

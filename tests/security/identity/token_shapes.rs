@@ -1,6 +1,6 @@
 //! The tokens of each provider on every path: a group's ALLOW and DENY both apply.
 
-use raftsman_testkit::{ProcessCluster, RunningCommand, WAIT_TIMEOUT, http, wait_until, wait_until_some};
+use raftsman_testkit::{ProcessCluster, RunningCommand, WAIT_TIMEOUT, http, wait_until_some};
 use serde_json::{Value, json};
 
 use super::mock_provider::{MockProvider, Quirk, form_of};
@@ -57,7 +57,7 @@ shapes! {
     zitadel: Shape { quirk: Quirk::SecondAudience, claims: r#"{"groups": ["staff"], "aud": ["a", "kafka"]}"#, ..PLAIN },
     kubernetes: Shape { quirk: Quirk::KeySetMediaType, ..PLAIN },
     delimited_groups: Shape { claims: r#"{"groups": "guests, staff"}"#, settings: "groups.claim.delimiter=,", ..PLAIN },
-    missing_groups: Shape { claims: "{}", settings: "groups.unknown.if.missing=true", ..PLAIN },
+    missing_groups: Shape { claims: "{}", ..PLAIN },
 }
 
 struct Rig {
@@ -179,8 +179,6 @@ fn check_every_path(shape: &Shape) {
             }
         }
     }
-    let warns = || rig.cluster.tools().run("health", &[]).is_ok_and(|it| it.contains("groups.unknown.if.missing"));
-    wait_until("health to tell whether a DENY can be escaped", WAIT_TIMEOUT, || warns() == has_group);
 }
 
 #[test]
@@ -191,11 +189,10 @@ fn the_console_applies_every_deny_if_user_info_fails() {
 }
 
 #[test]
-fn without_user_info_the_setting_decides_what_a_missing_claim_means() {
-    for (settings, expected) in [("", 200), ("groups.unknown.if.missing=true", 403)] {
-        let rig = Rig::prepare(&Shape { quirk: Quirk::NoUserInfo, claims: "{}", settings, ..PLAIN }).start();
-        assert_eq!(rig.write_in_console(&rig.sign_on(), "salaries"), expected, "{settings}");
-    }
+fn the_console_applies_every_deny_if_user_info_rejects_its_token() {
+    let rig = Rig::prepare(&Shape { quirk: Quirk::NoUserInfo, claims: "{}", ..PLAIN }).start();
+    let session = rig.sign_on();
+    assert_eq!(["open", "salaries"].map(|topic| rig.write_in_console(&session, topic)), [200, 403]);
 }
 
 #[test]

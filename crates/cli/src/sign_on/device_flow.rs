@@ -160,8 +160,7 @@ mod tests {
             (Some("expired_token"), true, None),
             (Some("server_error"), false, None),
         ] {
-            let error =
-                OidcError { text: String::new(), code: code.map(str::to_owned), is_final, is_rejection: is_final };
+            let error = OidcError { text: String::new(), code: code.map(str::to_owned), is_final };
             assert_eq!(
                 next_interval(Duration::from_secs(2), &error).ok(),
                 seconds.map(Duration::from_secs),

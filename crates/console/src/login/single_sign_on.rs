@@ -198,7 +198,6 @@ impl RelyingParty {
             && let Err(why) = self.add_user_info(&mut token, url, tokens.access_token.as_deref()).await
         {
             tracing::warn!(target: LOG_TARGET, "the ID token of a login lacks the user's name or groups, and UserInfo has failed: {why}");
-            token.do_without_user_info();
         }
         token.identify(system_time().into()).map_err(invalid)
     }
@@ -210,15 +209,8 @@ impl RelyingParty {
         access_token: Option<&str>,
     ) -> Result<(), String> {
         let Some(access_token) = access_token else { return Ok(()) };
-        match self.config.provider.user_info(url, access_token).await {
-            Ok(response) => Ok(token.add_user_info(&response)?),
-            // Entra rejects every token for another API. Such a provider has no claims beyond the ID token's.
-            Err(error) if error.is_rejection => {
-                tracing::warn!(target: LOG_TARGET, "the ID token of a login lacks the user's name or groups, and {error}");
-                Ok(())
-            }
-            Err(error) => Err(error.text),
-        }
+        let response = self.config.provider.user_info(url, access_token).await.map_err(|error| error.text)?;
+        Ok(token.add_user_info(&response)?)
     }
 
     /// Exchanges a code for an ID token. The provider accepts each code once.

@@ -44,8 +44,6 @@ pub struct OidcError {
     pub code: Option<String>,
     /// Whether the same request would fail again.
     pub is_final: bool,
-    /// Whether the provider itself has responded so.
-    pub is_rejection: bool,
 }
 
 impl OidcError {
@@ -56,7 +54,7 @@ impl OidcError {
 
 impl From<String> for OidcError {
     fn from(text: String) -> OidcError {
-        OidcError { text, code: None, is_final: true, is_rejection: false }
+        OidcError { text, code: None, is_final: true }
     }
 }
 
@@ -137,18 +135,12 @@ impl OidcProvider {
             text: format!("cannot reach {http}: {error}"),
             code: None,
             is_final: error.is_final,
-            is_rejection: false,
         })?;
         if status.is_success() {
             return Ok(body);
         }
         let cause = ErrorResponse::read(&body, authorization, form.unwrap_or_default());
         let is_final = !status.is_server_error() && status != StatusCode::TOO_MANY_REQUESTS;
-        Err(OidcError {
-            text: format!("{http} responded with {status}{cause}"),
-            code: cause.code,
-            is_final,
-            is_rejection: is_final,
-        })
+        Err(OidcError { text: format!("{http} responded with {status}{cause}"), code: cause.code, is_final })
     }
 }

@@ -16,8 +16,6 @@ pub struct GroupsClaim {
     path: Vec<String>,
     /// Separates the names within a string.
     delimiter: Option<String>,
-    /// Whether a user may be in any group if the claim is missing. A client can often cause that by omitting a scope.
-    pub is_unknown_if_missing: bool,
 }
 
 impl GroupsClaim {
@@ -30,7 +28,7 @@ impl GroupsClaim {
             return Err("one claim name, or a path of names such as $.realm_access.roles");
         }
         let path = path.into_iter().map(str::to_owned).collect();
-        Ok(GroupsClaim { path, delimiter: None, is_unknown_if_missing: false })
+        Ok(GroupsClaim { path, delimiter: None })
     }
 
     /// The word `space` stands for a blank, which a properties file would drop.
@@ -48,9 +46,8 @@ impl GroupsClaim {
 
     pub(super) fn read(&self, claims: &Map<String, Value>) -> Result<UserGroups, String> {
         let values = match self.find(claims)? {
-            None | Some(Value::Null) if self.is_unknown_if_missing => return Ok(UserGroups::UNKNOWN),
-            // Providers omit the claim for a user without groups.
-            None | Some(Value::Null) => return Ok(UserGroups::NONE),
+            // A client can often have the claim left out by omitting a scope, so the user may be in any group.
+            None | Some(Value::Null) => return Ok(UserGroups::UNKNOWN),
             Some(Value::Array(values)) => values.as_slice(),
             Some(value) => std::slice::from_ref(value),
         };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base64::Engine;
-use raftsman_types::{UserGroups, WallTime};
+use raftsman_types::WallTime;
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use serde_json::{Map, Value};
@@ -70,8 +70,6 @@ pub struct IdToken {
 pub struct VerifiedIdToken<'a> {
     rules: &'a IdTokenRules,
     jwt: Jwt<'a>,
-    /// Whether the token lacks the groups, and UserInfo has failed.
-    lacks_user_info: bool,
 }
 
 impl VerifiedIdToken<'_> {
@@ -100,21 +98,13 @@ impl VerifiedIdToken<'_> {
         Ok(())
     }
 
-    /// Records that UserInfo has failed. Groups that the token lacks are then unknown.
-    pub fn do_without_user_info(&mut self) {
-        self.lacks_user_info = self.lacks_groups();
-    }
-
     /// # Errors
     /// The token has expired, or its user or groups are not acceptable.
     pub fn identify(&self, now: WallTime) -> Result<IdToken, Rejection> {
-        let VerifiedIdToken { rules, jwt, .. } = self;
-        let mut identity = rules.general().check_claims(jwt, now).map_err(|bad| bad.rejection)?;
+        let VerifiedIdToken { rules, jwt } = self;
+        let identity = rules.general().check_claims(jwt, now).map_err(|bad| bad.rejection)?;
         user_name::check_claim(jwt, &rules.user_claim).map_err(|why| Rejection::because(why).of(&identity.name))?;
         rules.node_names.check(&identity.name)?;
-        if self.lacks_user_info {
-            identity.groups = UserGroups::UNKNOWN;
-        }
         Ok(IdToken { identity, claim_names: jwt.claims.keys().cloned().collect() })
     }
 }
@@ -146,7 +136,7 @@ impl IdTokenRules {
             Some(name) => Rejection::because(why).of(name),
             None => Rejection::because(why),
         })?;
-        Ok(VerifiedIdToken { rules: self, jwt, lacks_user_info: false })
+        Ok(VerifiedIdToken { rules: self, jwt })
     }
 
     fn general(&self) -> TokenRules {

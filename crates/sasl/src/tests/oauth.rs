@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
-use raftsman_types::WallTime;
+use raftsman_types::{UserGroups, WallTime};
 use ring::hmac;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
@@ -182,7 +182,7 @@ fn groups_are_read_whole_or_the_token_is_rejected() {
     for (claim, claims, expected) in [
         ("groups", json!({"groups": ["b", " a", "b"]}), Ok(" a|b")),
         ("groups", json!({"groups": "a,b"}), Ok("a,b")),
-        ("groups", json!({}), Ok("")),
+        ("groups", json!({"groups": []}), Ok("")),
         ("https://a.example/roles", json!({"https://a.example/roles": ["a"]}), Ok("a")),
         ("$.realm.roles", json!({"realm": {"roles": ["a"]}}), Ok("a")),
         ("roles", json!({"roles": ["a"], "_claim_names": {"groups": "source"}}), Ok("a")),
@@ -200,6 +200,20 @@ fn groups_are_read_whole_or_the_token_is_rejected() {
     }
     let member = token(json!({}), json!({"groups": ["a"]}));
     assert!(authenticate(signed(), &keys(json!({})).unwrap(), &member).unwrap().groups.is_none(), "off by default");
+}
+
+#[test]
+fn only_an_empty_list_means_that_a_user_has_no_groups() {
+    for (claim, claims, expected) in [
+        ("groups", json!({}), UserGroups::UNKNOWN),
+        ("groups", json!({"groups": null}), UserGroups::UNKNOWN),
+        ("$.realm.roles", json!({"realm": {}}), UserGroups::UNKNOWN),
+        ("groups", json!({"groups": []}), UserGroups::NONE),
+    ] {
+        let rules = TokenRules { groups_claim: Some(GroupsClaim::parse(claim).unwrap()), ..signed() };
+        let identity = authenticate(rules, &keys(json!({})).unwrap(), &token(json!({}), claims.clone())).unwrap();
+        assert_eq!(identity.groups, expected, "{claims}");
+    }
 }
 
 #[test]

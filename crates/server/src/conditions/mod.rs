@@ -3,7 +3,6 @@
 
 pub(crate) mod certificates;
 pub(crate) mod connections;
-pub(crate) mod group_denials;
 mod handshakes;
 pub(crate) mod sampling;
 pub(crate) mod services;

@@ -52,15 +52,10 @@ pub(super) fn token_checks(
     let groups_claim = values.text(key).map(|text| GroupsClaim::parse(&text)).transpose();
     let groups_claim = groups_claim.map_err(|expected| format!("{key} must be {expected}"))?;
     let delimiter = values.text(node::SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER);
-    let mut groups_claim = groups_claim.map(|claim| claim.with_delimiter(delimiter.as_deref()));
-    let is_unknown_if_missing = values.flag(node::SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING)?;
-    match &mut groups_claim {
-        Some(claim) => claim.is_unknown_if_missing = is_unknown_if_missing,
-        None if is_unknown_if_missing || delimiter.is_some() => {
-            return Err(format!("the settings sasl.oauthbearer.groups.* have no effect without {key}: set it"));
-        }
-        None => {}
+    if groups_claim.is_none() && delimiter.is_some() {
+        return Err(format!("{} has no effect without {key}: set it", node::SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER));
     }
+    let groups_claim = groups_claim.map(|claim| claim.with_delimiter(delimiter.as_deref()));
     if values.text(node::SASL_SERVER_CALLBACK_HANDLER_CLASS).as_deref() == Some(UNSECURED_VALIDATOR) {
         return Ok((unsecured_rules(options, groups_claim)?, None));
     }

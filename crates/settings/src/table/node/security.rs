@@ -194,14 +194,10 @@ settings! {
     SASL_OAUTHBEARER_GROUPS_CLAIM_NAME: String = "sasl.oauthbearer.groups.claim.name",
         TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Claim of an OAuth token that lists the user's groups, for ACLs of the form Group:NAME. Either a name, or a \
-         path such as $.realm_access.roles."
+         path such as $.realm_access.roles. If a token lacks the claim, the DENY of every group applies."
     SASL_OAUTHBEARER_GROUPS_CLAIM_DELIMITER: String = "sasl.oauthbearer.groups.claim.delimiter",
         TEXT, none, AtStart, Live WhereSet, Raftsman;
         "Text that separates the groups within a string of the claim, such as a comma, or the word space for a blank."
-    SASL_OAUTHBEARER_GROUPS_UNKNOWN_IF_MISSING: bool = "sasl.oauthbearer.groups.unknown.if.missing",
-        BOOLEAN, "false", AtStart, Live, Raftsman;
-        "Applies the DENY of every group to a user whose token lacks the groups claim. By default, that user has no \
-         groups."
     SASL_OAUTHBEARER_HTTP_ENABLE: bool = "sasl.oauthbearer.http.enable", BOOLEAN, "true", AtStart, Live, Raftsman;
         "Whether the schema registry, the REST proxy and the console's API accept a listener's OAuth tokens."
     SASL_OAUTHBEARER_PROXY_URL: String = "sasl.oauthbearer.proxy.url", PASSWORD, none, AtStart, Live WhereSet, Raftsman;
