@@ -10,7 +10,9 @@ use crate::certificate::Certificate;
 use crate::error::TlsError;
 use crate::identity::Identities;
 use crate::reload::{Inputs, Reloadable};
-use crate::settings::{ClientAuth, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION, TlsSettings};
+use crate::settings::{
+    CLIENT_AUTH, ClientAuth, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, TRUSTSTORE_LOCATION, TlsSettings,
+};
 use crate::trust::ClientVerifier;
 use crate::validity::Validity;
 
@@ -85,11 +87,6 @@ impl ServerTls {
         let current = self.stores.current();
         let settings = &current.inputs.settings;
         let mut warnings = current.identities.warnings(advertised_hosts, now);
-        if settings.client_auth() != ClientAuth::None && settings.truststore.is_none() {
-            warnings.push(format!(
-                "every CA that this system trusts can issue certificates for clients; set {TRUSTSTORE_LOCATION}"
-            ));
-        }
         if settings.client_auth() != ClientAuth::None
             && let Ok(trust) = current.inputs.trust()
         {
@@ -122,6 +119,12 @@ fn build(inputs: &Inputs, identities: Arc<Identities>) -> Result<ServerConfig, T
         .map_err(|error| TlsError::new(error.to_string()))?;
     let builder = match settings.client_auth() {
         ClientAuth::None => builder.with_no_client_auth(),
+        _ if settings.truststore.is_none() => {
+            return Err(TlsError::new(format!(
+                "{CLIENT_AUTH} needs a truststore, or anyone with a certificate from a public CA could authenticate; \
+                 set {TRUSTSTORE_LOCATION} to the CA of your clients"
+            )));
+        }
         auth => {
             let verifier = ClientVerifier::new(inputs.trust()?, auth == ClientAuth::Required);
             builder.with_client_cert_verifier(Arc::new(verifier))

@@ -21,7 +21,7 @@ pub(crate) const KEY_PASSWORD: &str = node::SSL_KEY_PASSWORD.name();
 pub(crate) const TRUSTSTORE_LOCATION: &str = node::SSL_TRUSTSTORE_LOCATION.name();
 pub(crate) const TRUSTSTORE_PASSWORD: &str = node::SSL_TRUSTSTORE_PASSWORD.name();
 pub(crate) const TRUSTSTORE_CERTIFICATES: &str = node::SSL_TRUSTSTORE_CERTIFICATES.name();
-const CLIENT_AUTH: &str = node::SSL_CLIENT_AUTH.name();
+pub(crate) const CLIENT_AUTH: &str = node::SSL_CLIENT_AUTH.name();
 const PROTOCOLS: &str = node::SSL_ENABLED_PROTOCOLS.name();
 const SUITES: &str = node::SSL_CIPHER_SUITES.name();
 const IDENTIFICATION: &str = node::SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.name();
@@ -93,7 +93,7 @@ impl fmt::Display for StoreSettings {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TlsSettings {
     pub(crate) keystore: Option<StoreSettings>,
-    /// `None` means that the operating system's CAs are trusted.
+    /// Without one, a client trusts the operating system's CAs, and a listener cannot verify clients.
     pub(crate) truststore: Option<StoreSettings>,
     client_auth: ClientAuth,
     /// The option that asks for revocation checks, if it is on.

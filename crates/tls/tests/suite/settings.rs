@@ -19,6 +19,13 @@ fn client_auth_decides_who_needs_a_certificate() {
 }
 
 #[test]
+fn a_listener_never_verifies_clients_against_the_cas_of_the_system() {
+    for auth in ["client.auth=required", "client.auth=requested"] {
+        assert_fails(raftsman_tls::ServerTls::new("", settings(&[EC, auth])), "set ssl.truststore.location");
+    }
+}
+
+#[test]
 fn mapping_rules_name_peers_and_reject_the_rest() {
     let server = server(&[EC, TRUST_CA, "client.auth=required", "principal.mapping.rules=RULE:^CN=(e.)$/$1/U"]);
     assert_eq!(server.own_principal().as_deref(), Some("EC"));
@@ -92,12 +99,13 @@ fn the_jvm_truststore_applies_unless_a_setting_names_one() {
 
 #[test]
 fn jvm_options_fail_only_where_certificates_are_verified() {
-    for (option, part) in [
-        ("-Dcom.sun.net.ssl.checkRevocation=true", "revoked certificates"),
-        ("-Djavax.net.ssl.trustStore=@gone", "no such file"),
+    for (option, truststore, part) in [
+        ("-Dcom.sun.net.ssl.checkRevocation=true", TRUST_CA, "revoked certificates"),
+        ("-Djavax.net.ssl.trustStore=@gone", "", "no such file"),
     ] {
         assert_eq!(connect(&server(&[EC, option]), &client(&[TRUST_CA]), "localhost"), Ok(None));
-        assert_fails(raftsman_tls::ServerTls::new("", settings(&[EC, option, "client.auth=requested"])), part);
+        let verifying = settings(&[EC, option, truststore, "client.auth=requested"]);
+        assert_fails(raftsman_tls::ServerTls::new("", verifying), part);
     }
     let revocation = settings(&["-Dcom.sun.net.ssl.checkRevocation=true"]);
     assert_fails(raftsman_tls::ClientTls::new("", revocation), "revoked certificates");
