@@ -10,6 +10,8 @@ use raftsman_testkit::{
 use super::rig::{GROUP, SETTINGS, Side, assert_has, start};
 use crate::security::secrets::spellings;
 
+const INTO_OPEN_CLUSTER: &str = "--into-open-cluster";
+
 /// Starts a secured node. Returns its administrator, and a user without permissions.
 fn start_secured(protection: Protection) -> (ProcessCluster, Side, Identity) {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
@@ -51,7 +53,9 @@ fn read_permissions_suffice_and_the_password_is_in_no_output_log_or_backup() {
     let mistyped = user.properties().replace(password, &format!("{password}x"));
     let mut printed = new.try_run(&create_command(&source, &mistyped)).expect_err("the password is wrong");
     assert_has(&printed.to_lowercase(), &["authentication"]);
-    let create = create_command(&source, &user.properties());
+    let unconfirmed = create_command(&source, &user.properties());
+    assert_has(&new.try_run(&unconfirmed).expect_err("this cluster has no authorizer"), &[INTO_OPEN_CLUSTER]);
+    let create = format!("{unconfirmed} {INTO_OPEN_CLUSTER}");
     source.allow(Protection::USER, &["--topic", "orders", "--operation", "Describe"]);
     assert_has(&new.run(&format!("{create} --dry-run")), &["Note: orders", "Read"]);
     allow_reading(&source);
@@ -82,6 +86,7 @@ fn a_key_or_a_reference_keeps_the_password_off_the_destinations_disk() {
     old.write("orders", "a");
     let (mut destination, new) = start(&[("link.credentials.key", &keys[0])]);
     let create = create_command(&source, &format!("{}\n{password}\n", user.properties()));
+    let create = format!("{create} {INTO_OPEN_CLUSTER}");
     let mut command = RunningCommand::start(
         &format!("{create} --bootstrap-server {}", new.0.servers).split(' ').collect::<Vec<_>>(),
         |_| {},
@@ -184,6 +189,19 @@ fn acls_follow_over_mtls_and_managing_a_link_needs_permissions() {
     new.run(&format!("kafka-acls --remove {denial}"));
     destination.allow(Protection::USER, &["--topic", "orders", "--operation", "Alter"]);
     user.promote("");
+}
+
+#[test]
+fn protected_topics_are_copied_to_a_cluster_that_enforces_no_acls_only_on_request() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let (_source, old) = start(&[authorizer, ("super.users", "User:ANONYMOUS")]);
+    let (_destination, new) = start(&[authorizer, ("authorizer.log.only", "true")]);
+    old.write("orders", "a");
+    let rejection = new.try_run(&format!("link create east --from {}", old.0.servers)).unwrap_err();
+    assert_has(&rejection, &["enforces none", INTO_OPEN_CLUSTER]);
+    assert!(!new.run("topics list").contains("orders"));
+    new.follow(&old, INTO_OPEN_CLUSTER);
+    new.wait_for_row("orders 0 following 1");
 }
 
 #[test]

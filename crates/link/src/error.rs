@@ -7,7 +7,9 @@ use raftsman_client::ClientError;
 use raftsman_protocol::Str;
 use raftsman_records::BatchError;
 use raftsman_replica_manager::{AppendError, FetchError};
-use raftsman_settings::node::{LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY};
+use raftsman_settings::node::{
+    AUTHORIZER_CLASS_NAME, AUTHORIZER_LOG_ONLY, LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY,
+};
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
 /// Why `create`, `update`, `rewind` or a round of the link coordinator failed.
@@ -58,6 +60,11 @@ pub enum SettingsError {
     InvalidNodeCheck(String),
     #[error("{0}")]
     Security(String),
+    #[error(
+        "ACLs protect the source's records, but this cluster enforces none, so all its clients could read them. Start \
+         its nodes with {AUTHORIZER_CLASS_NAME} and without {AUTHORIZER_LOG_ONLY}, or add --into-open-cluster"
+    )]
+    UnsecuredDestination,
 }
 
 /// Why the source cluster cannot be read.

@@ -51,6 +51,8 @@ pub struct LinkHost {
     /// `link.sync.interval.ms`.
     pub sync_interval: Duration,
     pub credentials: CredentialSettings,
+    /// Whether this broker has an authorizer that is not in log-only mode.
+    pub enforces_acls: bool,
     pub images: watch::Receiver<Arc<MetadataImage>>,
     pub replicas: ReplicaManager,
     pub cluster: Box<dyn LocalCluster>,

@@ -217,6 +217,9 @@ impl LinkService {
         let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
         let source = Source::connect(&self.host, &request.name, &settings).await?;
         let mut survey = source.survey(&[], &mut notes).await?;
+        if !self.host.enforces_acls && !request.force && source.has_authorizer().await? {
+            return Err(SettingsError::UnsecuredDestination.into());
+        }
         source.add_promotions(&image, &mut survey, &mut notes).await?;
         if features::has_link_accounts(&image) {
             let is_original =

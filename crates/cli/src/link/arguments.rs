@@ -151,6 +151,9 @@ pub struct Create {
     /// Copy client quotas.
     #[arg(long)]
     pub quotas: bool,
+    /// Mirror a source that has an authorizer into a cluster that enforces no ACLs.
+    #[arg(long)]
+    pub into_open_cluster: bool,
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
     #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
     pub throttle: Option<i64>,

@@ -27,6 +27,7 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
         start_at_ms: arguments.start_at,
         copies_acls: arguments.acls,
         copies_quotas: arguments.quotas,
+        force: arguments.into_open_cluster,
         bytes_per_second: arguments.throttle.unwrap_or(0),
         ..arguments.target.request(LinkAction::Create)
     };

@@ -18,6 +18,20 @@ use crate::rules::topics::copied_settings;
 pub(super) const DESCRIBE_CONFIGS_VERSION: i16 = 4;
 pub(super) const RESOURCES_PER_REQUEST: usize = 500;
 
+/// A filter for the ACLs of one principal, or of all.
+fn acls_of(principal: Option<Str>) -> DeleteAclsFilter {
+    let any = AclFilter::ANY;
+    DeleteAclsFilter {
+        resource_type_filter: any,
+        resource_name_filter: None,
+        pattern_type_filter: any,
+        principal_filter: principal,
+        host_filter: None,
+        operation: any,
+        permission_type: any,
+    }
+}
+
 impl Survey {
     fn skip(&mut self, name: &str, code: i16, notes: &mut Vec<LinkNote>) {
         let is_denied = code == ErrorCode::TopicAuthorizationFailed.code();
@@ -96,6 +110,19 @@ impl Source {
         Ok(())
     }
 
+    /// Needs no permission, because only an authorizer denies the request. The number of ACLs is irrelevant, because
+    /// an authorizer denies access to a topic without any.
+    pub async fn has_authorizer(&self) -> Result<bool, SourceError> {
+        // The filter only keeps the response small.
+        match self.client.describe_acls(acls_of(Some("User:ANONYMOUS".into()))).await {
+            Ok(_) | Err(ClientError::Server { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Ok(true),
+            Err(ClientError::Server { code: ErrorCode::SecurityDisabled, .. } | ClientError::Unsupported { .. }) => {
+                Ok(false)
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
     /// Adds the ACLs and quotas that the link copies. If the source rejects a request, the ACLs or quotas that were
     /// copied earlier are kept.
     pub async fn add_access(
@@ -117,16 +144,6 @@ impl Source {
         };
         let mut lacks_authorizer = false;
         if settings.copies_acls {
-            let any = AclFilter::ANY;
-            let filter = DeleteAclsFilter {
-                resource_type_filter: any,
-                resource_name_filter: None,
-                pattern_type_filter: any,
-                principal_filter: None,
-                host_filter: None,
-                operation: any,
-                permission_type: any,
-            };
             let acl = |it: raftsman_client::AclCreation| SourceAcl {
                 resource_type: it.resource_type,
                 resource_name: it.resource_name,
@@ -136,7 +153,7 @@ impl Source {
                 operation: it.operation,
                 permission_type: it.permission_type,
             };
-            match self.client.describe_acls(filter).await {
+            match self.client.describe_acls(acls_of(None)).await {
                 Ok(acls) => sync.acls = Some(acls.into_iter().map(acl).collect()),
                 Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => lacks_authorizer = true,
                 Err(error) => skip(NoteKind::Acl, "Describe", error)?,

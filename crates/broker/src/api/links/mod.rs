@@ -48,6 +48,7 @@ pub(crate) fn link_service(
             key: node::LINK_CREDENTIALS_KEY.set_in(&config.raw),
             old_key: node::LINK_CREDENTIALS_OLD_KEY.set_in(&config.raw),
         },
+        enforces_acls: config.authorizer.is_enforcing(),
         images: metadata.subscribe(),
         replicas: replicas.clone(),
         cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),
