@@ -1,10 +1,9 @@
 use raftsman_metadata::AuthorizerSettings;
-use raftsman_net::SecurityProtocol;
 use raftsman_settings::{Setting, node};
 
 use super::http_listener::address_of;
 use super::input::{ConfigError, Settings, Warning};
-use super::listeners::{CONSOLE, Endpoint, ListenerMap, is_https, is_loopback, is_secured, join_host_port};
+use super::listeners::{CONSOLE, ListenerMap, is_https, is_loopback, is_secured, join_host_port};
 
 const KEY: Setting<String> = node::CONSOLE_LISTENER;
 
@@ -34,12 +33,8 @@ impl ConsoleConfig {
         let address = address_of(settings, listeners, (KEY, CONSOLE), "127.0.0.1:7092", warnings)?;
         let Some((host, port)) = address else { return Ok(None) };
         let is_secured = is_secured(settings, listeners)?;
-        // Earlier releases supported PLAIN-only clusters, and ran their console without authentication.
-        let has_only_plain = authorizer.is_none()
-            && listeners.broker.iter().all(|it| is_plaintext_or_sasl_plain(settings, listeners, it));
         let has_provider = settings.text(node::CONSOLE_OIDC_ISSUER).is_some_and(|issuer| !issuer.is_empty());
-        let needs_authentication =
-            settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(has_provider || (is_secured && !has_only_plain));
+        let needs_authentication = settings.get(node::CONSOLE_LOGIN_ENABLE).unwrap_or(has_provider || is_secured);
         if is_secured && !needs_authentication && !is_given {
             return Ok(None);
         }
@@ -83,18 +78,6 @@ fn topics_of_anonymous(authorizer: Option<&AuthorizerSettings>) -> &'static str 
         None => "all topics",
         Some(it) if it.allows_if_no_acl => "all topics that have no ACL, and those that ACLs open to User:ANONYMOUS,",
         Some(_) => "the topics that ACLs open to User:ANONYMOUS",
-    }
-}
-
-fn is_plaintext_or_sasl_plain(settings: &Settings, listeners: &ListenerMap, listener: &Endpoint) -> bool {
-    let mechanisms =
-        node::SASL_ENABLED_MECHANISMS.of_authentication(&listener.name, "PLAIN", |key| settings.is_given(key));
-    match listeners.protocols.of(&listener.name) {
-        Some(SecurityProtocol::Plaintext) => true,
-        Some(SecurityProtocol::SaslPlaintext) => {
-            settings.list(&mechanisms).iter().any(|it| it.eq_ignore_ascii_case("PLAIN"))
-        }
-        _ => false,
     }
 }
 
@@ -166,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secured_cluster_requires_authentication_unless_it_has_only_plain() {
+    fn a_secured_cluster_requires_authentication_with_any_mechanism() {
         let module = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"p\" \
                       user_a=\"p\";";
         let sasl = [
@@ -176,13 +159,13 @@ mod tests {
         ];
         let needs_authentication =
             |more: &[(&str, &str)]| load(&[&sasl[..], more].concat()).unwrap().0.map(|it| it.needs_authentication);
-        assert_eq!(needs_authentication(&[]), None);
-        assert_eq!(needs_authentication(&[(KEY.name(), "127.0.0.1:7092")]), Some(false));
+        let (listener, without) = ((KEY.name(), "127.0.0.1:7092"), ("console.login.enable", "false"));
         let scram = ("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "SCRAM-SHA-512");
-        for closing in [("console.login.enable", "true"), AUTHORIZER, scram] {
-            assert_eq!(needs_authentication(&[closing]), Some(true), "{closing:?}");
+        for more in [&[][..], &[listener], &[AUTHORIZER], &[scram]] {
+            assert_eq!(needs_authentication(more), Some(true), "{more:?}");
         }
-        assert_eq!(needs_authentication(&[scram, ("console.login.enable", "false")]), None);
+        assert_eq!(needs_authentication(&[without]), None);
+        assert_eq!(needs_authentication(&[without, listener]), Some(false));
     }
 
     #[test]

@@ -50,13 +50,10 @@ settings! {
         "Maximum number of committed offsets for which a broker reports consumer lag. Groups with members have \
          priority, followed by those with the latest commits."
     CONSOLE_LISTENER: String = "console.listener", TEXT, "127.0.0.1:7092", AtStart, Live WhereSet, Raftsman;
-        "host:port of the web console, or none to disable it. On a broker that uses SASL/PLAIN without TLS or an \
-         authorizer, the console is disabled unless you set console.listener, console.oidc.issuer or \
-         console.login.enable=true."
+        "host:port of the web console, or none to disable it."
     CONSOLE_LOGIN_ENABLE: bool = "console.login.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
-        "Whether the console requires authentication. Defaults to true if console.oidc.issuer is set. It also defaults \
-         to true if a listener requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol, unless \
-         the broker uses SASL/PLAIN without TLS or an authorizer."
+        "Whether the console requires authentication. Defaults to true if console.oidc.issuer is set, or if a listener \
+         requires SASL or mTLS and does not accept PLAINTEXT as its previous protocol."
     CONSOLE_HOST_NAMES: List = "console.host.names", LIST, "", AtStart, Live WhereSet, Raftsman;
         "Additional host names that the console accepts, such as that of a reverse proxy."
     CONSOLE_WRITE_ENABLE: bool = "console.write.enable", BOOLEAN, none, AtStart, Live WhereSet, Raftsman;
