@@ -16,6 +16,10 @@ const STANDARD_CLASS: &str = "org.apache.kafka.metadata.authorizer.StandardAutho
 const ZOOKEEPER_CLASSES: [&str; 2] =
     ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
 
+pub(super) fn is_authorizer_class(class: &str) -> bool {
+    class == STANDARD_CLASS || ZOOKEEPER_CLASSES.contains(&class)
+}
+
 /// Returns `None` if the node has no authorizer.
 pub(super) fn derive(
     settings: &Settings,
@@ -32,7 +36,7 @@ pub(super) fn derive(
         }
         return Ok(None);
     };
-    if class != STANDARD_CLASS && !ZOOKEEPER_CLASSES.contains(&class) {
+    if !is_authorizer_class(class) {
         return Err(
             settings.reject(node::AUTHORIZER_CLASS_NAME, format!("{STANDARD_CLASS}; other Java classes are not run"))
         );

@@ -10,6 +10,7 @@ mod console;
 mod http_listener;
 mod input;
 mod listeners;
+mod misspellings;
 mod mistakes;
 mod own_cluster;
 mod own_host;

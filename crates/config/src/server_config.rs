@@ -79,6 +79,7 @@ impl ServerConfig {
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<(ServerConfig, Vec<Warning>), ConfigError> {
         let (settings, mut warnings) = Settings::gather(path, overrides, env)?;
+        crate::misspellings::check(&settings)?;
         let config = ServerConfig::derive(settings, &mut warnings)?;
         Ok((config, warnings))
     }

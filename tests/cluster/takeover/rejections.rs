@@ -83,6 +83,9 @@ fn a_closed_cluster_does_not_come_up_open() {
     give_back(&mut cluster.nodes);
     let node = cluster.node(1);
     node.unset(authorizer.0);
+    node.set("authoriser.class.name", authorizer.1);
+    assert_rejected(node, &["authoriser.class.name", "resembles authorizer.class.name"]);
+    node.unset("authoriser.class.name");
     node.unset("super.users");
     assert_rejected(node, &["has ACLs", "authorizer.class.name"]);
 }

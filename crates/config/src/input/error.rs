@@ -37,6 +37,8 @@ pub enum ConfigError {
          another way and remove what is named here"
     )]
     MissingProtection(String),
+    #[error("an unknown key looks like a security setting, which would be ignored: {0}. Correct the key, or remove it")]
+    Misspelled(String),
     /// A key that is required because of other settings.
     #[error("{key} is not set: {why}")]
     Missing {

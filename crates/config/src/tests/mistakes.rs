@@ -1,4 +1,4 @@
-//! The ignored settings that health checks report.
+//! Unknown keys: those that health checks report, and those that prevent startup.
 
 use super::{fixture, load, load_path};
 
@@ -41,4 +41,58 @@ fn the_keys_of_kafka_vendors_and_images_are_no_mistakes() {
     for name in ["stock-3.9-kraft.properties", "stock-4.x.properties"] {
         assert_eq!(load_path(Some(&fixture(name)), &[], &[]).unwrap().0.mistakes(), [], "{name}");
     }
+}
+
+#[test]
+fn a_misspelled_security_setting_prevents_startup() {
+    let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    for (key, value, intended) in [
+        ("authoriser.class.name", "987654321", "authorizer.class.name"),
+        ("AUTHORIZER_CLASS_NAME", "987654321", "authorizer.class.name"),
+        ("authorization.class", class, "authorizer.class.name"),
+        ("ssl.client-auth", "required", "ssl.client.auth"),
+        ("metrics.baerer.token", "987654321", "metrics.bearer.token"),
+        ("listener", "SASL_SSL://:9092", "listeners"),
+        ("listeners.security.protocol.map", "PLAINTEXT:SSL", "listener.security.protocol.map"),
+        ("sasl.oauthbearer.group.claim.name", "groups", "sasl.oauthbearer.groups.claim.name"),
+        ("listener.name.a_b.ssl.clients.auth", "required", "listener.name.a_b.ssl.client.auth"),
+        ("listener.name.a.plain.sasl.jass.config", "987654321", "listener.name.a.plain.sasl.jaas.config"),
+        ("listener.name.ssl.client.auth", "required", "ssl.client.auth"),
+        ("listeners.name.a.ssl.client.auth", "required", "listener.name.a.ssl.client.auth"),
+    ] {
+        let error = load(&format!("{key}={value}"), &[], &[]).unwrap_err().to_string();
+        let names_both = error.contains(&format!("{key} (")) && error.contains(&format!("resembles {intended}."));
+        assert!(names_both && !error.contains("987654321"), "{error}");
+    }
+    let error =
+        load("ssl.client.aut=required", &[], &[("KAFKA_AUTHORISER_CLASS_NAME", class)]).unwrap_err().to_string();
+    assert!(error.contains("ssl.client.aut (") && error.contains("KAFKA_AUTHORISER_CLASS_NAME"), "{error}");
+}
+
+#[test]
+fn other_unknown_keys_do_not_prevent_startup() {
+    for file in [
+        "authoriser.class.name=",
+        "ssl.client.aut=none\nssl.client.auth=none",
+        "listener=PLAINTEXT://:9092",
+        "super.user=User:admin",
+        "sasl.oauthbearer.groups.unknown.if.missing=true",
+        "security.protocol=SSL\nsasl.mechanism=PLAIN\nssl.client.authentication=NONE",
+        "zookeeper.ssl.keystore.location=a\nzookeeper.ssl.client.enable=true",
+        "confluent.metrics.reporter.sasl.jaas.config=a\nconfluent.authorizer.access.rule.providers=ZK_ACL",
+        "listener.name.a.gssapi.sasl.jaas.config=a\nlistener.name.a.scram.sha.256.sasl.jaas.config=a",
+        "listener.name.a.confluent.ssl.x=1\nlistener.name.plaintext.max.conections=1",
+    ] {
+        assert_eq!(load(file, &[], &[]).err().map(|error| error.to_string()), None, "{file}");
+    }
+    let of_images = [
+        "KAFKA_SSL_KEYSTORE_FILENAME",
+        "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
+        "KAFKA_TLS_CLIENT_AUTH",
+        "KAFKA_CLIENT_LISTENER_NAME",
+        "KAFKA_INTER_BROKER_USER",
+        "KAFKA_REST_SSL_CLIENT_AUTH",
+        "KAFKA_SASL_JAAS_CONFIG_FILE",
+    ];
+    load("", &[], &of_images.map(|name| (name, "SSL"))).unwrap();
 }
