@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::header::{HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN};
+use raftsman_http::browsers::is_advertised;
 use raftsman_http::url::{host_name, is_local};
 use raftsman_metadata::MetadataImage;
 
@@ -65,11 +66,7 @@ impl Guard {
     }
 
     fn is_ours(&self, name: &str, image: &MetadataImage) -> bool {
-        let is_advertised = || {
-            let mut listeners = image.brokers.values().flat_map(|broker| &broker.listeners);
-            listeners.any(|listener| listener.host.eq_ignore_ascii_case(name))
-        };
-        is_local(name) || self.names.contains(name) || is_advertised()
+        is_local(name) || self.names.contains(name) || is_advertised(image, name)
     }
 }
 

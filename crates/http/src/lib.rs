@@ -1,9 +1,10 @@
 //! What a node serves over HTTP: its health, its metrics and the schema registry. It also has what the crates `console`
-//! and `rest-proxy` share: authentication, memory budgets, and the decoding of records.
+//! and `rest-proxy` share: authentication, the rule for browsers, memory budgets, and the decoding of records.
 //!
 //! Reading order: `router` (the routes), `listeners` (their limits and threads), then `health`, `metrics` or `registry`.
 
 pub mod bearer;
+pub mod browsers;
 mod health;
 mod in_sync;
 mod listeners;
@@ -21,7 +22,6 @@ pub mod unread;
 pub mod uploads;
 pub mod url;
 
-pub use bearer::GroupDenials;
 pub use health::{NodeHandles, Status};
 pub use in_sync::set_quorum_loss_check;
 pub use listeners::{API_LIMITS, HttpThread, serve_health};

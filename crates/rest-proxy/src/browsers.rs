@@ -1,10 +1,8 @@
-//! Protects the proxy against cross-site request forgery (CSRF).
-//!
-//! Browsers send `Origin` with all but GET, and `Sec-Fetch-*` only over HTTPS and to their own
-//! machine. That leaves a GET over HTTP, which here shows topics and consumes records.
+//! Protects the proxy against web pages. A GET here consumes records, so the proxy rejects more than the other listeners
+//! do: it serves no page at all, and no link.
 
 use axum::http::request::Parts;
-use raftsman_http::url::{host_name, is_local};
+use raftsman_http::url::host_name;
 
 use crate::headers::header;
 
@@ -18,23 +16,16 @@ pub(super) fn rejection(
     if has("origin") || header(head, "sec-fetch-site").is_some_and(|site| site != "none") {
         return Some("browser requests (with Origin or Sec-Fetch-Site) are rejected to prevent CSRF");
     }
-    // No page can add this header, and a browser never sends it without `Sec-Fetch-Site`.
-    if has("sec-fetch-mode") {
-        return None;
-    }
-    // Every browser names Gecko, and a page cannot change that for another site.
+    // Every browser names Gecko, and a page can neither change that for another site nor add `Sec-Fetch-Mode`.
     if header(head, "user-agent").is_some_and(|agent| agent.contains("Gecko"))
+        && !has("sec-fetch-mode")
         && head.uri.path().contains("/instances/")
     {
         return Some("a web page may have sent this request: use instances without the User-Agent of a browser");
     }
-    // A page that has pointed its own name here (DNS rebinding) can change headers, but not remove this one.
-    let name = host_name(header(head, "host").unwrap_or_default());
-    let is_ours = is_local(&name) || advertised_url.and_then(|url| url.split('/').nth(2)).map(host_name) == Some(name);
-    (has("accept-language") && !needs_authentication && !is_ours).then_some(
-        "a web page may have sent this request: leave out Accept-Language, or use the proxy's address or the name in \
-         http.proxy.advertised.url",
-    )
+    let is_own =
+        |name: &str| advertised_url.and_then(|url| url.split('/').nth(2)).is_some_and(|it| host_name(it) == name);
+    raftsman_http::browsers::rejection(&head.method, &head.headers, needs_authentication, is_own)
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! The listener and the topic. The API's rules are tested in the crate `schemas`.
 
+use std::io::Write;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use raftsman_client::{ClientError, Producer, ProducerOptions, ProducerRecord};
@@ -59,6 +61,14 @@ fn the_topic_of_another_registry_is_served_and_then_closed_to_clients() {
     let post = |headers| registry.ask_with(1, headers, "POST", "/subjects/s/versions", &record_named("a")).0;
     assert_eq!(post("Content-Type: application/x-www-form-urlencoded"), 415);
     assert_eq!(post("Origin: https://shop.example"), 403);
+    let get_as = |host: &str, header: &str| {
+        let mut stream = std::net::TcpStream::connect(registry.address(1)).unwrap();
+        write!(stream, "GET /subjects HTTP/1.0\r\nHost: {host}\r\n{header}: *\r\n\r\n").unwrap();
+        std::io::read_to_string(stream).unwrap()
+    };
+    assert!(get_as("shop.example", "Accept-Language").starts_with("HTTP/1.0 403"));
+    assert!(get_as("shop.example", "Accept").starts_with("HTTP/1.0 200"));
+    assert!(get_as("localhost", "Accept-Language").starts_with("HTTP/1.0 200"));
     assert_eq!(post("Content-Type: Application/JSON; charset=utf-8"), 200);
 
     assert_eq!(registry.ask(1, "DELETE", "/subjects/old", ""), (200, json!([1])));

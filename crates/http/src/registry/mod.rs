@@ -13,6 +13,7 @@ use axum::response::IntoResponse;
 use bytes::Bytes;
 use futures::StreamExt;
 use raftsman_broker::api::BrokerState;
+use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
 use raftsman_env::time::timeout;
 use raftsman_schemas::registry::{CONTENT_TYPE, EXTENDED_FIELDS_HEADER, MAX_BODY_BYTES, Response};
@@ -20,9 +21,8 @@ use raftsman_types::Caller;
 use tokio::sync::SemaphorePermit;
 
 use crate::passwords::ApiAuthenticator;
-use crate::unread;
 use crate::uploads::{UploadError, Uploads};
-use crate::url::{host_name, is_local};
+use crate::{browsers, unread};
 
 /// Limits the memory of large request bodies.
 const MAX_LARGE_BODIES: usize = 8;
@@ -33,6 +33,7 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The state of the handler.
 pub(crate) struct RegistryEndpoint {
     service: SchemaService,
+    metadata: MetadataCache,
     /// `None` if clients need no login.
     authenticator: Option<ApiAuthenticator>,
     uploads: Uploads,
@@ -43,6 +44,7 @@ impl RegistryEndpoint {
         broker.schemas.follow();
         RegistryEndpoint {
             service: broker.schemas.clone(),
+            metadata: broker.metadata.clone(),
             authenticator: needs_authentication.then(|| ApiAuthenticator::new(broker)),
             uploads: Uploads::new(MAX_LARGE_BODIES),
         }
@@ -50,7 +52,10 @@ impl RegistryEndpoint {
 
     async fn respond(&self, caller: Caller, request: Request) -> Result<Response, Response> {
         let (head, body) = request.into_parts();
-        check_origin(&head.headers, self.authenticator.is_some())?;
+        let is_own = |name: &str| browsers::is_advertised(&self.metadata.load(), name);
+        if let Some(why) = browsers::rejection(&head.method, &head.headers, self.authenticator.is_some(), is_own) {
+            return Err(Response::error(403, 403, why));
+        }
         let caller = self.authenticate(caller, &head.headers).await?;
         let (body, _slot) = timeout(BODY_TIMEOUT, self.read(&head.headers, body)).await.map_err(|_| late())??;
         if !body.is_empty() {
@@ -71,7 +76,7 @@ impl RegistryEndpoint {
         authenticator
             .identify(caller, headers)
             .await
-            .map(|(user, _)| user)
+            .map(|user| user.caller)
             .map_err(|it| Response::error(it.status, it.error_code.into(), &it.message))
     }
 
@@ -124,19 +129,6 @@ pub(crate) async fn serve(
 
 fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok().map(str::trim)
-}
-
-/// A page of another site must not change schemas through the browser of somebody who reaches the
-/// registry. Only browsers send `Origin`.
-fn check_origin(headers: &HeaderMap, has_credentials: bool) -> Result<(), Response> {
-    let Some(origin) = text(headers, "origin") else { return Ok(()) };
-    let is_own = match text(headers, "host").filter(|host| origin.split_once("://").is_some_and(|it| it.1 == *host)) {
-        // Another site can make its own name lead here.
-        Some(host) => has_credentials || is_local(&host_name(host)),
-        // A proxy has changed the host.
-        None => text(headers, "sec-fetch-site") == Some("same-origin"),
-    };
-    if is_own { Ok(()) } else { Err(Response::error(403, 403, "Cross-site requests are not allowed")) }
 }
 
 /// A caller that names none of the three types gets the registry's own.

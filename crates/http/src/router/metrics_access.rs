@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_types::{Caller, Principal};
 
+use crate::browsers;
 use crate::health::NodeHandles;
 
 /// Lets a request pass if it has the token, or if its caller may describe the cluster. Where there
@@ -26,6 +27,10 @@ pub(super) async fn check(
         let message =
             "/metrics needs the header \"Authorization: Bearer TOKEN\" with this node's metrics.bearer.token\n";
         return (StatusCode::UNAUTHORIZED, [(WWW_AUTHENTICATE, "Bearer")], message).into_response();
+    }
+    let is_own = |name: &str| browsers::is_advertised(&node.image(), name);
+    if let Some(why) = browsers::rejection(request.method(), request.headers(), has_token, is_own) {
+        return (StatusCode::FORBIDDEN, format!("{why}\n")).into_response();
     }
     if has_token || node.authorizer.is_authorized(&node.image(), &caller, Operation::Describe, Resource::Cluster) {
         return next.run(request).await;

@@ -74,6 +74,18 @@ async fn metrics_need_the_token_or_a_user_with_the_right() {
 }
 
 #[tokio::test]
+async fn only_a_browser_needs_a_known_host_name_and_only_for_metrics() {
+    let router = health(node(Authorizer::NONE, None));
+    for (path, header, status) in
+        [("/metrics", "accept-language", 403), ("/metrics", "accept", 200), ("/ready", "accept-language", 200)]
+    {
+        let request = Request::get(path).header("host", "other.example:8080").header(header, "*");
+        let request = request.extension(Caller::of(Principal::anonymous())).body(Body::empty()).unwrap();
+        assert_eq!(router.clone().oneshot(request).await.unwrap().status(), status, "{path} with {header}");
+    }
+}
+
+#[tokio::test]
 async fn a_node_without_signing_keys_stops_a_rollout_but_serves() {
     let (directory, timeout) = (TempDir::new().unwrap(), Duration::from_secs(60));
     let timeouts =
