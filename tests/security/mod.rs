@@ -3,6 +3,7 @@
 mod closing;
 mod comparison;
 mod console;
+mod deleted_users;
 mod failover;
 mod identity;
 mod kafkas_files;

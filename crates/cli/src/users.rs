@@ -48,7 +48,7 @@ enum Action {
     Create(Password),
     /// Replace a user's password.
     SetPassword(Password),
-    /// Delete a user's password. Its ACLs and its open connections stay.
+    /// Delete a user's password and delegation tokens, and close its connections. Its ACLs stay.
     Delete {
         #[arg(value_parser = name)]
         user: String,

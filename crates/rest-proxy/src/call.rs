@@ -11,6 +11,7 @@ use futures::StreamExt;
 use raftsman_broker::api::proxy_client_id;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_env::time::{Instant, sleep_until, timeout, timeout_at};
+use raftsman_http::passwords::Authenticated;
 use raftsman_metadata::{Operation, Resource, TopicImage};
 use raftsman_net::listener::IsEncrypted;
 use raftsman_types::Caller;
@@ -32,7 +33,7 @@ const METADATA_LAG: Duration = Duration::from_secs(1);
 pub(crate) struct Call {
     pub(super) proxy: Arc<Proxy>,
     pub(super) caller: Caller,
-    token_expires: Option<Instant>,
+    authenticated: Authenticated,
     pub head: Parts,
     /// The decoded parts of the path, by the names that they have in the route.
     pub parameters: Vec<(&'static str, String)>,
@@ -53,31 +54,48 @@ impl Call {
         if !proxy.broker_status.is_admitted() {
             return Err(Failure::new(503, "this broker has not joined its cluster yet: try again"));
         }
-        let (caller, token_expires) = match &proxy.authenticator {
+        let authenticated = match &proxy.authenticator {
             Some(authenticator) => authenticator
                 .identify(caller, &head.headers)
                 .await
                 .map_err(|it| Failure::new(it.error_code, it.message))?,
-            None => (caller, None),
+            None => Authenticated::of_connection(caller),
         };
         if MediaType::accepted(header(&head, "accept")).next().is_none() {
             return Err(Failure::new(406, "responses are JSON: send Accept: application/json"));
         }
-        Ok(Call { proxy, caller, token_expires, head, parameters: Vec::new() })
+        Ok(Call { proxy, caller: authenticated.caller.clone(), authenticated, head, parameters: Vec::new() })
     }
 
-    /// Completes when the request's bearer token has expired, and never without one.
+    /// Completes when the request's bearer token has expired, or its user is deleted.
     pub(super) async fn wait_for_expiry(&self) -> Failure {
-        match self.token_expires {
-            Some(expires) if expires <= Instant::now() => {}
-            Some(expires) => sleep_until(expires).await,
-            None => std::future::pending().await,
+        let Some(expires) = self.authenticated.token_expires else { return self.wait_for_deletion().await };
+        if expires > Instant::now() {
+            sleep_until(expires).await;
         }
         Failure::new(40101, "the bearer token has expired: send the remaining records with a new one")
     }
 
+    async fn wait_for_deletion(&self) -> Failure {
+        let mut images = self.proxy.metadata.subscribe();
+        loop {
+            if let Err(failure) = self.check_user() {
+                return failure;
+            }
+            images.changed().await.expect("the proxy's cache has the sender");
+        }
+    }
+
+    /// Fails if the user was deleted while the request ran.
+    pub(super) fn check_user(&self) -> Result<(), Failure> {
+        match self.authenticated.is_revoked(&self.proxy.metadata.load()) {
+            true => Err(Failure::new(40101, "the user has been deleted")),
+            false => Ok(()),
+        }
+    }
+
     pub(super) fn limit_to_token(&self, deadline: Instant) -> Instant {
-        self.token_expires.map_or(deadline, |expires| expires.min(deadline))
+        self.authenticated.token_expires.map_or(deadline, |expires| expires.min(deadline))
     }
 
     pub fn parameter(&self, name: &str) -> &str {

@@ -23,3 +23,21 @@ pub struct TokenCredential {
     pub password: String,
     pub expires: WallTime,
 }
+
+/// A credential in the metadata with which a client has authenticated. The client's session ends if it is revoked.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StoredCredential {
+    Password { mechanism: ScramMechanism, user: Arc<str> },
+    Token { id: Arc<str>, expires: WallTime },
+}
+
+impl StoredCredential {
+    /// A new password revokes nothing, so that a rotation does not lock out the clients that still have the old one.
+    /// A token whose expiry was brought forward is revoked, because its sessions would outlast it.
+    pub fn is_revoked(&self, credentials: &dyn Credentials) -> bool {
+        match self {
+            StoredCredential::Password { mechanism, user } => credentials.user(*mechanism, user).is_none(),
+            StoredCredential::Token { id, expires } => credentials.token(id).is_none_or(|it| it.expires < *expires),
+        }
+    }
+}

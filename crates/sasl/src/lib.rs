@@ -18,7 +18,7 @@ mod tests;
 mod token_key;
 
 pub use client::{AuthenticationError, ClientAuthenticator};
-pub use credentials::{Credentials, TokenCredential};
+pub use credentials::{Credentials, StoredCredential, TokenCredential};
 pub use initial_users::InitialUser;
 pub use mechanism::Mechanism;
 pub use oauth::{AccessToken, Extensions, KeySet, TokenRequest, TokenRules, Trust, UnsecuredClaims};

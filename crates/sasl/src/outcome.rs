@@ -2,6 +2,8 @@ use std::sync::Arc;
 
 use raftsman_types::{UserGroups, WallTime};
 
+use crate::credentials::StoredCredential;
+
 /// Who has logged in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
@@ -11,11 +13,13 @@ pub struct Identity {
     pub is_by_token: bool,
     /// When the delegation token or OAuth token ends.
     pub expires: Option<WallTime>,
+    /// `None` if the credential is not in the metadata, as with PLAIN, OAuth and the node's own password.
+    pub credential: Option<StoredCredential>,
 }
 
 impl Identity {
     pub fn user(name: &str) -> Identity {
-        Identity { name: name.into(), groups: UserGroups::NONE, is_by_token: false, expires: None }
+        Identity { name: name.into(), groups: UserGroups::NONE, is_by_token: false, expires: None, credential: None }
     }
 }
 

@@ -56,7 +56,7 @@ pub(crate) fn start(
     for ListenerConfig { security, .. } in &mut listeners {
         security.provisional.clone_from(&provisional);
         if let Some(sasl) = &security.sasl {
-            sasl.use_credentials(Arc::new(MetadataCredentials::new(metadata.clone(), token_key(settings))));
+            MetadataCredentials::new(metadata.clone(), token_key(settings)).attach_to(sasl);
         }
     }
     let secondary = sockets.into_iter().zip(&listeners[1..]).map(|(socket, listener)| SecondaryListener {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use raftsman_metadata::MetadataImage;
+use raftsman_net::SaslServer;
 use raftsman_sasl::{Credentials, TokenCredential, TokenKey, token_digest, token_password};
 use raftsman_types::{ScramCredential, ScramMechanism};
 
@@ -18,6 +19,12 @@ impl MetadataCredentials {
     /// finds no tokens.
     pub fn new(metadata: MetadataCache, token_key: Option<TokenKey>) -> MetadataCredentials {
         MetadataCredentials { metadata, token_key }
+    }
+
+    /// Makes a listener authenticate clients with these credentials, and close their connections on a revocation.
+    pub fn attach_to(self, listener: &Arc<SaslServer>) {
+        self.metadata.add_listener(listener);
+        listener.use_credentials(Arc::new(self));
     }
 }
 

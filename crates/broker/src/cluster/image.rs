@@ -1,10 +1,11 @@
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
+use raftsman_net::SaslServer;
 use tokio::sync::watch;
 
 use crate::steering::SharedPeerTable;
@@ -20,6 +21,8 @@ pub struct MetadataCache {
     peers: SharedPeerTable,
     /// The images that this broker has received, but may not have applied and published yet.
     received: Arc<OnceLock<watch::Receiver<Arc<MetadataImage>>>>,
+    /// The listeners that look up credentials here. Unlike a subscriber, they miss no image, and therefore no deletion.
+    listeners: Arc<Mutex<Vec<Weak<SaslServer>>>>,
 }
 
 impl Default for MetadataCache {
@@ -37,6 +40,7 @@ impl MetadataCache {
             publishing: Arc::default(),
             peers: SharedPeerTable::default(),
             received: Arc::default(),
+            listeners: Arc::default(),
         }
     }
 
@@ -81,6 +85,7 @@ impl MetadataCache {
     pub fn publish(&self, image: Arc<MetadataImage>) {
         let before = self.load();
         self.peers.update(|peers| peers.on_metadata(&before, &image, Instant::now()));
+        let changes_credentials = before.scram_users != image.scram_users || before.tokens != image.tokens;
         let mut other = image;
         // `quota_generation` tells readers that their cached quotas may be stale. Update it under the image's lock, so
         // that a reader that sees the new value also loads the new image. The old image is dropped after the lock is
@@ -89,6 +94,13 @@ impl MetadataCache {
             std::mem::swap(shown, &mut other);
             self.quota_generation.store(quota_generation(shown), Ordering::Release);
         });
+        if changes_credentials {
+            self.listeners.lock().iter().filter_map(Weak::upgrade).for_each(|it| it.end_revoked_sessions());
+        }
+    }
+
+    pub(super) fn add_listener(&self, listener: &Arc<SaslServer>) {
+        self.listeners.lock().push(Arc::downgrade(listener));
     }
 
     pub fn peers(&self) -> &SharedPeerTable {

@@ -14,7 +14,8 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
-use raftsman_types::{Caller, Principal};
+use raftsman_metadata::MetadataImage;
+use raftsman_types::{Caller, Principal, ScramMechanism};
 use subtle::ConstantTimeEq;
 
 use super::{Credential, Passwords, Rejection, credential_of};
@@ -32,6 +33,29 @@ pub struct Unauthenticated {
     pub status: u16,
     pub error_code: u16,
     pub message: String,
+}
+
+/// The user of a request, and what can end a request that runs for long.
+pub struct Authenticated {
+    pub caller: Caller,
+    /// When the bearer token expires.
+    pub token_expires: Option<Instant>,
+    /// The user's SCRAM credentials when its password was checked.
+    credential: Credential,
+}
+
+impl Authenticated {
+    /// A user that has sent neither a password nor a token.
+    pub fn of_connection(caller: Caller) -> Authenticated {
+        Authenticated { caller, token_expires: None, credential: Credential::default() }
+    }
+
+    /// Whether one of the user's SCRAM credentials was deleted after the request began.
+    pub fn is_revoked(&self, image: &MetadataImage) -> bool {
+        let Principal::User(name) = &self.caller.principal else { return false };
+        let mut had = ScramMechanism::ALL.into_iter().zip(&self.credential).filter(|(_, before)| before.is_some());
+        had.any(|(mechanism, _)| !image.scram_users.contains_key(&(name.clone(), mechanism)))
+    }
 }
 
 pub struct ApiAuthenticator {
@@ -72,20 +96,17 @@ impl ApiAuthenticator {
         }
     }
 
-    /// The user is that of the connection's certificate, else that of the request's token or password. Also returns
-    /// when the token expires.
-    pub async fn identify(
-        &self,
-        caller: Caller,
-        headers: &HeaderMap,
-    ) -> Result<(Caller, Option<Instant>), Unauthenticated> {
+    /// The user is that of the connection's certificate, else that of the request's token or password.
+    pub async fn identify(&self, caller: Caller, headers: &HeaderMap) -> Result<Authenticated, Unauthenticated> {
         if caller.principal != Principal::anonymous() {
-            return Ok((caller, None));
+            return Ok(Authenticated::of_connection(caller));
         }
         let unknown =
             |why: &str| Unauthenticated { status: 401, error_code: 40101, message: format!("Unauthorized: {why}") };
         match self.tokens.identify(&caller, headers, &self.metadata.load()).await {
-            Some(Ok((user, expires))) => return Ok((user, Some(expires))),
+            Some(Ok((user, expires))) => {
+                return Ok(Authenticated { token_expires: Some(expires), ..Authenticated::of_connection(user) });
+            }
             Some(Err((StatusCode::UNAUTHORIZED, why))) => return Err(unknown(why)),
             Some(Err((status, why))) => {
                 return Err(Unauthenticated {
@@ -109,8 +130,14 @@ impl ApiAuthenticator {
         let missing = "Basic authentication is required: send the name and password of a user of this cluster, as with curl -u \
              or basic.auth.user.info";
         let (name, password) = name_and_password(headers).ok_or_else(|| unknown(missing))?;
-        match self.check(&caller, &name, &password).await {
-            Ok(()) => Ok((Caller { principal: Principal::User(name.into()), ..caller }, None)),
+        self.passwords.wait_for_users().await;
+        // Read before the check, so that a password that is changed meanwhile is checked again.
+        let credential = credential_of(&self.metadata.load(), &name);
+        match self.check(&caller, &name, CheckedPassword { password, credential: credential.clone() }).await {
+            Ok(()) => {
+                let caller = Caller { principal: Principal::User(name.into()), ..caller };
+                Ok(Authenticated { caller, token_expires: None, credential })
+            }
             Err(wrong @ Rejection::Wrong) => Err(unknown(&wrong.message())),
             Err(starting @ Rejection::Starting) => {
                 Err(Unauthenticated { status: 503, error_code: 503, message: starting.message() })
@@ -119,12 +146,8 @@ impl ApiAuthenticator {
         }
     }
 
-    async fn check(&self, caller: &Caller, name: &str, password: &str) -> Result<(), Rejection> {
+    async fn check(&self, caller: &Caller, name: &str, checked: CheckedPassword) -> Result<(), Rejection> {
         let client = (caller.address, Arc::from(name));
-        self.passwords.wait_for_users().await;
-        // Read before the check, so that a password that is changed meanwhile is checked again.
-        let checked =
-            CheckedPassword { password: password.to_owned(), credential: credential_of(&self.metadata.load(), name) };
         if let Some(outcome) = self.known.lock().recall(&client, &checked) {
             return outcome;
         }
@@ -132,7 +155,7 @@ impl ApiAuthenticator {
         if let Some(outcome) = self.known.lock().recall(&client, &checked) {
             return outcome;
         }
-        let outcome = self.passwords.check(caller, name, password).await;
+        let outcome = self.passwords.check(caller, name, &checked.password).await;
         self.known.lock().remember(client, checked, outcome);
         outcome
     }

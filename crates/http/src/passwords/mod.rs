@@ -17,7 +17,7 @@ use raftsman_net::SaslServer;
 use raftsman_types::{Caller, ScramCredential, ScramMechanism};
 
 use self::attempts::Attempts;
-pub use self::basic::ApiAuthenticator;
+pub use self::basic::{ApiAuthenticator, Authenticated};
 
 /// How long a request to a starting node waits for the metadata that has the users.
 const USERS_TIMEOUT: Duration = Duration::from_secs(10);

@@ -18,6 +18,8 @@ pub(crate) enum End {
     Client,
     #[error("the client should refresh its metadata")]
     Refresh,
+    #[error("the client's SCRAM credential or delegation token was revoked")]
+    Revoked,
     #[error("a first request was not complete after {0:?}")]
     FirstRequest(Duration),
     #[error("no data arrived within {0:?} of connecting, and more than half of max.connections are in use")]

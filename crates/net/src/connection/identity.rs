@@ -132,6 +132,14 @@ impl Identity {
         }
     }
 
+    /// Ready once the client's SCRAM credential or delegation token is revoked.
+    pub(crate) fn poll_revoked(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        match &mut self.auth {
+            AuthState::Required(authenticator, _) => authenticator.poll_revoked(cx),
+            AuthState::None | AuthState::Optional(_) => Poll::Pending,
+        }
+    }
+
     /// Processes the frame if it is part of the SASL exchange. Any other frame is returned as [`Step::Serve`].
     ///
     /// # Errors

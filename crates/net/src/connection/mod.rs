@@ -206,6 +206,10 @@ impl Connection {
     /// Dispatches, polls, writes and reads once. Returns false if there was no progress, in which case all wakers are
     /// registered.
     fn round(&mut self, cx: &mut Context<'_>) -> Result<bool, End> {
+        // Pending responses are dropped, because a waiting Fetch would return records from after the revocation.
+        if self.identity.poll_revoked(cx).is_ready() {
+            return Err(End::Revoked);
+        }
         if self.dispatcher.poll_close(cx).is_ready() {
             self.end(End::Refresh);
         }

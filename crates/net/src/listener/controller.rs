@@ -83,14 +83,14 @@ type GrpcSender = mpsc::UnboundedSender<GrpcConnection>;
 /// Returns a callback that moves an HTTP/2 connection from a network thread to the gRPC server on the caller's runtime.
 fn hand_back(grpc: GrpcSender, timeout: Duration) -> HandOver {
     let runtime = Handle::current();
-    Box::new(move |mut stream, caller, counted| {
+    Box::new(move |mut stream, caller, session| {
         if let Err(error) = stream.move_to(&runtime) {
             return tracing::warn!(address = %caller.host(), "a connection cannot be served: {error}");
         }
         // The connection's timers must be created on the gRPC server's runtime too.
         let _entered = runtime.enter();
         // Sending fails only when the controller is shutting down.
-        let _ = grpc.send(GrpcConnection::new(stream, caller, counted, Instant::now() + timeout));
+        let _ = grpc.send(GrpcConnection::new(stream, caller, session, Instant::now() + timeout));
     })
 }
 
@@ -140,8 +140,12 @@ impl Servers {
         let security = self.kafka.as_ref().map(|(_, listener)| &listener.security);
         if first == HTTP2_BEGINS && security.is_none_or(ListenerSecurity::is_open) {
             let caller = peer.caller(security.map_or_else(Principal::anonymous, ListenerSecurity::default_principal));
+            let session = Box::pin(async move {
+                let _permit = permit;
+                std::future::pending().await
+            });
             // Sending fails only when the controller is shutting down.
-            let _ = self.grpc.send(GrpcConnection::new(stream, caller, Box::new(permit), until));
+            let _ = self.grpc.send(GrpcConnection::new(stream, caller, session, until));
             return;
         }
         let Some((threads, listener)) = self.kafka else { return };

@@ -17,6 +17,7 @@ use tower::ServiceExt;
 
 use crate::liveness::{KeepAlive, Liveness};
 use crate::stream::Stream;
+use crate::threads::serve::GrpcSession;
 
 /// How many bytes a peer must send before the handshake timeout: the HTTP/2 preface and the header of the SETTINGS
 /// frame. After that, keep-alive pings detect an unresponsive peer.
@@ -28,11 +29,16 @@ const MAX_STREAMS: u32 = 1024;
 
 /// An HTTP/2 connection to a controller. It counts against the limits until it is dropped.
 pub(super) struct GrpcConnection {
-    stream: Liveness<Stream>,
+    stream: GrpcStream,
     caller: Caller,
+    session: GrpcSession,
+}
+
+/// Fails if the peer does not start HTTP/2 in time, or becomes unresponsive.
+struct GrpcStream {
+    stream: Liveness<Stream>,
     /// The progress and deadline of the HTTP/2 handshake, or `None` once the peer has started HTTP/2.
     beginning: Option<Beginning>,
-    _counted: Box<dyn Send>,
 }
 
 /// The state of a peer that has not started HTTP/2 yet.
@@ -43,23 +49,19 @@ struct Beginning {
 
 impl GrpcConnection {
     /// Wraps a stream in a connection that fails if the peer has not started HTTP/2 by `until`.
-    pub(super) fn new(stream: Stream, caller: Caller, counted: Box<dyn Send>, until: Instant) -> GrpcConnection {
+    pub(super) fn new(stream: Stream, caller: Caller, session: GrpcSession, until: Instant) -> GrpcConnection {
         let until = Box::pin(sleep_until(until));
         let stream = Liveness::new(
             stream,
             KeepAlive { silence_limit: SILENCE_LIMIT, ping_interval: PING_AFTER, min_idle: PING_AFTER },
         );
-        GrpcConnection {
-            stream,
-            caller,
-            beginning: Some(Beginning { missing_bytes: BEGINNING_BYTES, until }),
-            _counted: counted,
-        }
+        let beginning = Some(Beginning { missing_bytes: BEGINNING_BYTES, until });
+        GrpcConnection { stream: GrpcStream { stream, beginning }, caller, session }
     }
 
     /// Serves gRPC until the connection ends.
     pub(super) async fn serve(self, routes: Routes) {
-        let caller = self.caller.clone();
+        let GrpcConnection { stream, caller, session } = self;
         let service = routes.map_request(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(caller.clone());
             request
@@ -68,13 +70,19 @@ impl GrpcConnection {
         server.auto_date_header(false);
         // Raft cancels requests for as long as a connection lasts, so resets must not add up to a limit.
         server.max_concurrent_streams(MAX_STREAMS).max_local_error_reset_streams(None);
-        if let Err(error) = server.serve_connection(TokioIo::new(self), TowerToHyperService::new(service)).await {
-            tracing::debug!("a gRPC connection has failed: {error}");
+        tokio::select! {
+            biased;
+            () = session => {}
+            served = server.serve_connection(TokioIo::new(stream), TowerToHyperService::new(service)) => {
+                if let Err(error) = served {
+                    tracing::debug!("a gRPC connection has failed: {error}");
+                }
+            }
         }
     }
 }
 
-impl AsyncRead for GrpcConnection {
+impl AsyncRead for GrpcStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
@@ -92,7 +100,7 @@ impl AsyncRead for GrpcConnection {
     }
 }
 
-impl AsyncWrite for GrpcConnection {
+impl AsyncWrite for GrpcStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }

@@ -14,6 +14,7 @@ use raftsman_types::{ErrorCode, Principal, UserGroups};
 
 use super::audit::Attempt;
 use super::bearer::NO_CURRENT_KEYS;
+use super::revocation::Revocation;
 use super::server::SaslServer;
 use crate::CloseReason;
 use crate::clock::time_until;
@@ -65,6 +66,7 @@ struct Session {
     mechanism: Mechanism,
     is_by_token: bool,
     ends: Option<Instant>,
+    revocation: Option<Revocation>,
 }
 
 /// What to do with a frame.
@@ -134,6 +136,12 @@ impl Authenticator {
             self.key_fetch = None;
         }
         Poll::Ready(())
+    }
+
+    /// Ready once the session's credential is revoked.
+    pub fn poll_revoked(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let revocation = self.session.as_mut().and_then(|session| session.revocation.as_mut());
+        revocation.map_or(Poll::Pending, |revocation| revocation.poll(cx))
     }
 
     /// Handles the next frame.
@@ -332,6 +340,7 @@ impl Authenticator {
             mechanism,
             is_by_token,
             ends: lifetime.map(|lifetime| now + lifetime),
+            revocation: self.server.revocation_of(identity),
         });
         self.stage = Stage::Begins;
         self.authentications += 1;

@@ -7,6 +7,7 @@
 mod audit;
 mod authenticator;
 mod bearer;
+mod revocation;
 mod server;
 mod signing_keys;
 

@@ -14,6 +14,7 @@ use raftsman_types::{ScramMechanism, UserGroups};
 use tokio::sync::Semaphore;
 
 use super::audit::{Attempt, AuthenticationLog};
+use super::revocation::{RevocableSessions, Revocation};
 use super::signing_keys::{KeyFailure, KeySource, SigningKeys};
 use crate::clock::wall_time;
 use crate::dial::SaslCredentials;
@@ -80,6 +81,7 @@ pub struct SaslServer {
     mechanisms: Vec<(Mechanism, Option<Duration>)>,
     verifier: Verifier,
     credentials: OnceLock<Arc<dyn Credentials>>,
+    sessions: RevocableSessions,
     pub(super) keys: Option<SigningKeys>,
     shares_tokens_with_http: bool,
     node: OnceLock<NodeFacts>,
@@ -116,6 +118,7 @@ impl SaslServer {
             mechanisms: settings.mechanisms,
             verifier: Verifier { plain: settings.users, scram, tokens: settings.token_rules },
             credentials: OnceLock::new(),
+            sessions: RevocableSessions::default(),
             keys,
             shares_tokens_with_http: settings.shares_tokens_with_http,
             node: OnceLock::new(),
@@ -130,6 +133,18 @@ impl SaslServer {
         self.credentials.get_or_init(|| credentials);
     }
 
+    /// Closes the connections whose credentials are revoked. Call this after each change of the users or tokens.
+    pub fn end_revoked_sessions(&self) {
+        if let Some(credentials) = self.credentials() {
+            self.sessions.end_revoked(credentials);
+        }
+    }
+
+    /// Returns `None` if the client's credential is not in the metadata.
+    pub(super) fn revocation_of(&self, identity: &Identity) -> Option<Revocation> {
+        Some(self.sessions.add(identity.credential.clone()?, self.credentials()?))
+    }
+
     /// Provides the node's own user names, and whether its console or any of its listeners reads groups from tokens.
     /// Only the first call has an effect.
     pub fn use_node_facts(&self, names: NodeNames, has_groups: bool) {
@@ -138,12 +153,6 @@ impl SaslServer {
 
     pub fn has_groups_claim(&self) -> bool {
         self.verifier.tokens.as_ref().is_some_and(|rules| rules.groups_claim.is_some())
-    }
-
-    /// Whether a client can escape a group's DENY with a token that lacks the claim.
-    pub fn trusts_missing_groups(&self) -> bool {
-        let claim = self.verifier.tokens.as_ref().and_then(|rules| rules.groups_claim.as_ref());
-        claim.is_some_and(|claim| !claim.is_unknown_if_missing)
     }
 
     pub fn takes_signed_tokens(&self) -> bool {

@@ -6,6 +6,7 @@ mod closing;
 mod controller;
 mod exchange;
 mod quotas;
+mod revocation;
 mod sasl;
 mod socket_buffers;
 mod tls;

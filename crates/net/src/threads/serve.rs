@@ -1,9 +1,11 @@
 //! Serves one incoming connection of a broker or controller: first the TLS handshake, then SASL, and then Kafka's
 //! protocol or HTTP/2.
 
+use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
 
+use raftsman_env::runtime::BoxFuture;
 use raftsman_env::time::Instant;
 use raftsman_types::{Caller, Principal};
 
@@ -35,9 +37,12 @@ pub(crate) struct ListenerState {
     rejections: SharedLogLimiter,
 }
 
-/// A callback that passes an HTTP/2 connection to a gRPC server on another runtime. The last argument is a guard that
-/// counts the connection in the limits and metrics. Keep the guard until the connection closes.
-pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, Box<dyn Send>) + Send + Sync>;
+/// A callback that passes an HTTP/2 connection to a gRPC server on another runtime.
+pub(crate) type HandOver = Box<dyn Fn(Stream, Caller, GrpcSession) + Send + Sync>;
+
+/// Counts a gRPC connection in the limits and metrics, so keep it until the connection closes. It completes if the
+/// peer's credential is revoked.
+pub(crate) type GrpcSession = BoxFuture<'static, ()>;
 
 /// Where a listener's HTTP/2 is served.
 pub(crate) enum Http2 {
@@ -135,13 +140,24 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
     };
     identity.skip_optional_authentication();
     let caller = identity.caller().clone();
+    let session = Box::pin({
+        let (listener, peer) = (listener.clone(), peer.clone());
+        async move {
+            let _counted = (place, counted);
+            poll_fn(|cx| identity.poll_revoked(cx)).await;
+            listener.log_end(&peer, &End::Revoked, true);
+        }
+    });
     match http2 {
-        Http2::Elsewhere(hand_over) => hand_over(stream, caller, Box::new((place, counted, identity))),
+        Http2::Elsewhere(hand_over) => hand_over(stream, caller, session),
         Http2::OnNetworkThread(service) => {
-            if let Err(error) =
-                Box::pin(serve_grpc(stream, caller, service.clone(), shared.config.grpc_silence_limit)).await
-            {
-                tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
+            let serving = Box::pin(serve_grpc(stream, caller, service.clone(), shared.config.grpc_silence_limit));
+            tokio::select! {
+                biased;
+                () = session => {}
+                served = serving => if let Err(error) = served {
+                    tracing::debug!(peer = %peer.address, "a gRPC connection ended: {error}");
+                },
             }
         }
     }

@@ -125,6 +125,7 @@ impl Page<'_> {
         let mut until = end_of_turn;
         while self.space > 0 && self.json.len() < MAX_JSON_BYTES && Instant::now() < until {
             let records = session.fetch(until, self.space).await?;
+            self.call.check_user()?;
             for of_topic in records.chunk_by(|a, b| a.topic == b.topic) {
                 // Brokers know the address from which the instance was created, not this request's.
                 self.call.authorize(Operation::Read, Resource::Topic(&of_topic[0].topic))?;

@@ -98,7 +98,7 @@ struct Objects {
 }
 
 impl Objects {
-    /// A stream ends when its token expires.
+    /// A stream ends when its token expires, or its user is deleted.
     async fn next_of(&mut self, call: &Call, user: &User) -> Result<Option<(Vec<u8>, Charge)>, Failure> {
         tokio::select! {
             biased;

@@ -1,11 +1,11 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
+use raftsman_types::{ScramMechanism, WallTime};
 use subtle::ConstantTimeEq;
 
 use super::keys::{SCRAM_ITERATIONS, SaltedPasswords, hash, made_up_salt, salt_password, scram_credential, sign, xor};
 use super::messages::{ClientFinal, ClientFirst};
-use crate::credentials::Credentials;
+use crate::credentials::{Credentials, StoredCredential};
 use crate::outcome::{Identity, Rejection};
 
 /// Checks SCRAM logins against the metadata and the node's own login.
@@ -94,26 +94,29 @@ impl ScramUsers {
         let of_password = |password: &str| {
             scram_credential(mechanism, &self.salted.get(mechanism, password, salt, iterations), salt, iterations)
         };
-        let (identity, accepted): (_, Vec<ScramCredential>) = if challenge.is_token {
-            let token = credentials.and_then(|credentials| credentials.token(name));
-            let accepted = token.iter().map(|token| of_password(&token.password)).collect();
-            let identity = token.map(|token| Identity {
+        let own = self.own_password(name).filter(|_| !challenge.is_token).map(of_password);
+        let stored = credentials.and_then(|credentials| {
+            if !challenge.is_token {
+                let credential = Some(StoredCredential::Password { mechanism, user: name.as_str().into() });
+                return Some((credentials.user(mechanism, name)?, Identity { credential, ..Identity::user(name) }));
+            }
+            let token = credentials.token(name)?;
+            let identity = Identity {
                 is_by_token: true,
                 expires: Some(token.expires),
+                credential: Some(StoredCredential::Token { id: name.as_str().into(), expires: token.expires }),
                 ..Identity::user(&token.owner)
-            });
-            (identity, accepted)
-        } else {
-            let stored = credentials.and_then(|credentials| credentials.user(mechanism, name));
-            let accepted: Vec<_> = stored.into_iter().chain(self.own_password(name).map(of_password)).collect();
-            ((!accepted.is_empty()).then(|| Identity::user(name)), accepted)
-        };
+            };
+            Some((of_password(&token.password), identity))
+        });
+        // The node's own password comes first, so that the sessions of nodes do not depend on the metadata.
+        let accepted = Vec::from_iter(own.map(|own| (own, Identity::user(name))).into_iter().chain(stored));
         let signed = format!("{},{}", challenge.first_messages, last.without_proof).into_bytes();
         let is_proved = |stored_key: &[u8]| -> bool {
             let client_key = xor(&last.proof, &sign(mechanism, stored_key, &signed));
             (last.proof.len() == stored_key.len()) & bool::from(hash(mechanism, &client_key).ct_eq(stored_key))
         };
-        let Some(identity) = identity else {
+        if accepted.is_empty() {
             // Takes as long as for a name that exists.
             std::hint::black_box(is_proved(salt));
             return Err(rejected(match (challenge.is_token, credentials) {
@@ -121,9 +124,9 @@ impl ScramUsers {
                 (true, _) => "no such delegation token",
                 (false, _) => "the user has no SCRAM credential for this mechanism",
             }));
-        };
-        let proved = accepted.iter().find(|credential| is_proved(&credential.stored_key));
-        let proved = proved.ok_or_else(|| rejected("wrong password"))?;
+        }
+        let proved = accepted.into_iter().find(|(credential, _)| is_proved(&credential.stored_key));
+        let (proved, identity) = proved.ok_or_else(|| rejected("wrong password"))?;
         if identity.expires.is_some_and(|expires| expires <= now) {
             return Err(rejected("the delegation token has expired"));
         }

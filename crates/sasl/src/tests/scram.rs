@@ -58,7 +58,8 @@ fn both_sides_follow_the_example_of_the_rfc() {
     assert_eq!(response, format!("r={CLIENT_NONCE}{SERVER_NONCE},s={SALT},i=4096").as_bytes());
     let (last, expected) = client.prove(&response).unwrap();
     assert_eq!(last, format!("c=biws,r={CLIENT_NONCE}{SERVER_NONCE},p={PROOF}").as_bytes());
-    assert_eq!(users.verify(&challenge, &last, METADATA, NOW), Ok((Identity::user("user"), SIGNATURE.to_vec())));
+    let (identity, signature) = users.verify(&challenge, &last, METADATA, NOW).unwrap();
+    assert_eq!((&*identity.name, &signature[..]), ("user", SIGNATURE));
     assert_eq!(check_server_signature(&expected, SIGNATURE), Ok(()));
     assert!(users.verify(&challenge, &last, None, NOW).is_err(), "the user was removed in between");
 }
@@ -70,10 +71,9 @@ fn only_the_right_password_passes() {
             [("user", "pencil", true), ("a=b,c=2C", "pencil", true), ("user", "pen", false), ("bob", "pencil", false)]
         {
             let result = authenticate(ScramAccount::new(mechanism, name, password, false), METADATA);
-            assert_eq!(
-                result.map_err(|rejection| rejection.message),
-                if is_right { Ok(Identity::user(name)) } else { Err(None) }
-            );
+            let credential = Some(StoredCredential::Password { mechanism, user: name.into() });
+            let expected = if is_right { Ok(Identity { credential, ..Identity::user(name) }) } else { Err(None) };
+            assert_eq!(result.map_err(|rejection| rejection.message), expected);
             assert_eq!(verifier().has_password(Mechanism::Scram(mechanism), name, password, METADATA), is_right);
         }
     }
@@ -107,7 +107,9 @@ fn a_token_authenticates_as_its_owner_until_it_expires() {
     let with = |id: &str, of: &str, is_token| {
         authenticate(ScramAccount::new(Sha256, id, &token_password(&token_hmac(b"key", of)), is_token), METADATA)
     };
-    let owner = Identity { is_by_token: true, expires: Some(WallTime(NOW.0 + 1)), ..Identity::user("ann") };
+    let expires = WallTime(NOW.0 + 1);
+    let credential = Some(StoredCredential::Token { id: "valid".into(), expires });
+    let owner = Identity { is_by_token: true, expires: Some(expires), credential, ..Identity::user("ann") };
     assert_eq!(with("valid", "valid", true), Ok(owner));
     for (id, of, is_token) in
         [("expired", "expired", true), ("valid", "x", true), ("x", "x", true), ("valid", "valid", false)]
@@ -115,6 +117,30 @@ fn a_token_authenticates_as_its_owner_until_it_expires() {
         assert_eq!(with(id, of, is_token).unwrap_err().message, None, "{id}");
     }
     assert!(authenticate(ScramAccount::new(Sha256, "user", "pencil", true), METADATA).is_err());
+}
+
+#[test]
+fn a_session_depends_on_the_metadata_unless_it_has_the_nodes_own_password() {
+    let credential =
+        |password| authenticate(ScramAccount::new(Sha512, "node", password, false), METADATA).unwrap().credential;
+    assert_eq!(credential("pencil"), Some(StoredCredential::Password { mechanism: Sha512, user: "node".into() }));
+    assert_eq!(credential("of the file"), None);
+}
+
+#[test]
+fn a_credential_is_revoked_if_it_is_gone_or_expires_earlier() {
+    let password = |user: &str| StoredCredential::Password { mechanism: Sha512, user: user.into() };
+    let token = |id: &str, after_ms| StoredCredential::Token { id: id.into(), expires: WallTime(NOW.0 + after_ms) };
+    for (credential, expected) in [
+        (password("user"), false),
+        (password("deleted"), true),
+        (token("valid", 0), false),
+        (token("valid", 1), false),
+        (token("valid", 2), true),
+        (token("deleted", 1), true),
+    ] {
+        assert_eq!(credential.is_revoked(&Metadata), expected, "{credential:?}");
+    }
 }
 
 /// CVE-2024-56128.

@@ -1,6 +1,6 @@
 //! Sets and deletes users' SCRAM credentials (KIP-554).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
@@ -52,6 +52,8 @@ pub(super) fn alter_user_scram_credentials(
     request.deletions.iter().for_each(|it| add(&it.name, it.mechanism, &|| delete(image, it)));
     request.upsertions.iter().for_each(|it| add(&it.name, it.mechanism, &|| upsert(image, it)));
     let mut draft = Draft::new(image);
+    let deleted = changes.iter().filter(|(user, change)| change.as_ref().is_ok_and(|it| deletes_user(image, user, it)));
+    remove_tokens(&mut draft, &deleted.map(|(user, _)| user.as_str()).collect());
     let mut results = Vec::new();
     for (user, change) in changes {
         let (error_code, error_message) = match change {
@@ -65,6 +67,27 @@ pub(super) fn alter_user_scram_credentials(
         results.push(AlterUserScramCredentialsResult { user, error_code, error_message });
     }
     draft.finish(AlterUserScramCredentialsResponse { results, ..Default::default() })
+}
+
+/// Whether the user has no credential after these changes, which are keyed by mechanism.
+fn deletes_user(image: &MetadataImage, user: &str, changes: &BTreeMap<i8, MetadataRecord>) -> bool {
+    ScramMechanism::ALL.into_iter().all(|mechanism| match changes.get(&(mechanism as i8)) {
+        Some(record) => matches!(record, MetadataRecord::SetScramCredential { credential: None, .. }),
+        None => !image.scram_users.contains_key(&(user.into(), mechanism)),
+    })
+}
+
+/// Removes the tokens that the users own or have requested for others, because the users know their HMACs. The tokens
+/// go before the users, so that the request can be repeated if only some of its entries are committed.
+fn remove_tokens(draft: &mut Draft, users: &BTreeSet<&str>) {
+    if users.is_empty() {
+        return;
+    }
+    let tokens = draft.image().tokens.iter().filter(|it| users.contains(&*it.owner) || users.contains(&*it.requester));
+    for digest in Vec::from_iter(tokens.map(|token| token.digest)) {
+        draft.push(MetadataRecord::RemoveDelegationToken { digest });
+        draft.may_split();
+    }
 }
 
 fn delete(image: &MetadataImage, deletion: &ScramCredentialDeletion) -> Change {
