@@ -5,6 +5,7 @@
 
 pub mod disk;
 pub mod net;
+mod platform;
 pub mod process;
 pub mod random;
 pub mod runtime;

@@ -9,6 +9,7 @@ use std::{fmt, io};
 use pin_project_lite::pin_project;
 use tokio::task::coop::{has_budget_remaining, unconstrained};
 
+use crate::platform::time_since_boot;
 use crate::simulation::{self, TimerId};
 
 /// Replaces a timer's duration if adding that duration to the current time would overflow.
@@ -18,6 +19,27 @@ const NEVER: Duration = Duration::from_secs(30 * 365 * 86_400);
 #[inline]
 pub fn system_time() -> SystemTime {
     simulation::current().map_or_else(SystemTime::now, |simulation| simulation.system_time())
+}
+
+/// A reading of the boot clock. It is monotonic, and keeps running while the machine sleeps.
+#[derive(Debug, Clone, Copy)]
+pub struct BootInstant {
+    since_boot: Duration,
+    /// For simulated machines, which do not sleep.
+    monotonic: Instant,
+}
+
+impl BootInstant {
+    pub fn now() -> BootInstant {
+        BootInstant { since_boot: time_since_boot(), monotonic: Instant::now() }
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        match simulation::current() {
+            Some(_) => self.monotonic.elapsed(),
+            None => time_since_boot().saturating_sub(self.since_boot),
+        }
+    }
 }
 
 /// A reading of the monotonic clock.

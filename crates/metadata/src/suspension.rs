@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use raftsman_types::WallTime;
+
 /// The maximum skew between a node's clock and the clocks of most other nodes. Beyond it, the node stops deleting data.
 pub const MAX_CLOCK_SKEW_MS: u64 = 300_000;
 
@@ -22,6 +24,31 @@ pub enum SuspensionCause {
     NewerLogs,
     /// A copy of the cluster writes to the same object storage.
     SecondWriter,
+    /// The time of most nodes has leaped ahead. The active controller also lifts this suspension without an operator.
+    ClockLeap(ClockLeap),
+}
+
+/// A forward step of the wall-clock time that the boot clock did not take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ClockLeap {
+    pub from: WallTime,
+    pub to: WallTime,
+}
+
+impl ClockLeap {
+    pub fn length_ms(self) -> i64 {
+        self.to.0.saturating_sub(self.from.0)
+    }
+
+    /// Whether the new time has lasted as long as the leap. What expired only by the leap has then really expired.
+    pub fn is_outlasted(self, now: WallTime) -> bool {
+        now.0.saturating_sub(self.to.0) >= self.length_ms()
+    }
+
+    /// Whether the clocks were set back after the leap.
+    pub fn is_reverted(self, now: WallTime) -> bool {
+        now < self.to && now.0.abs_diff(self.to.0) > MAX_CLOCK_SKEW_MS
+    }
 }
 
 /// A reason for which data deletion is suspended.

@@ -117,7 +117,10 @@ fn take_step(step: &Step, operator: &mut Operator, machines: &mut Machines) {
     operator.check();
     // No fault here loses metadata, so none may need an operator's confirmation.
     for node in &machines.cluster.nodes {
-        assert_eq!(node.lines_with(&["deletion is suspended", "resume-deletion"]), [""; 0], "node {}", node.id);
+        let mut suspensions = node.lines_with(&["deletion is suspended", "resume-deletion"]);
+        // The suspension after a leap ends when the clocks return.
+        suspensions.retain(|line| !line.contains("has leaped ahead"));
+        assert_eq!(suspensions, [""; 0], "node {}", node.id);
         let output = node.output();
         let alarm = output.lines().find(|line| LOSS_ALARMS.iter().any(|alarm| line.contains(alarm)));
         assert_eq!(alarm, None, "node {} reports lost records", node.id);

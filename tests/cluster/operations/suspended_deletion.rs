@@ -219,3 +219,27 @@ fn nothing_expires_on_an_active_controller_whose_clock_jumps() {
     }
     ["deleted-before", "deleted-behind"].iter().for_each(|name| _ = run(&cluster, "topics", &["undelete", name]));
 }
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn a_leap_of_a_single_node_deletes_nothing_until_it_is_confirmed() {
+    require(&[Need::Faketime]);
+    let mut cluster = ProcessCluster::start(&ClusterOptions { has_clocks: true, ..ClusterOptions::new(1, &[EAGER]) });
+    create_topic(&cluster, "1");
+    produce(&cluster, "a");
+    let leap = |cluster: &ProcessCluster| {
+        wait_for_health(&cluster.nodes[0], true, &[]);
+        cluster.clocks[0].shift(30 * 86_400);
+        wait_for_health(&cluster.nodes[0], false, &["has leaped ahead", CONFIRM]);
+    };
+    // This makes the broker report its clock.
+    run(&cluster, "resume-deletion", &["--dry-run"]);
+    leap(&cluster);
+    cluster.clocks[0].shift(0);
+    leap(&cluster);
+    cluster.node(1).restart();
+    wait_for_health(&cluster.nodes[0], false, &["has leaped ahead"]);
+    assert_eq!(values(&cluster), ["a"]);
+    resume(&cluster);
+    cluster.node(1).wait_for_line(&["retention deleted offsets 0..1"]);
+}

@@ -3,6 +3,7 @@
 //! | cause | found by | applies to | ends |
 //! |---|---|---|---|
 //! | a clock is far from the majority's | the active controller | that node | automatically |
+//! | the majority's time leaps ahead | the active controller | all nodes | automatically, or by confirmation |
 //! | logs are newer than the metadata | `status`, with the position in `stored` | all nodes | by confirmation |
 //! | the object storage has a second writer | `writers` | all nodes | by confirmation |
 //!

@@ -19,17 +19,19 @@ use super::stored;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     Clock,
+    ClockLeap,
     NewerLogs,
     SecondWriter,
 }
 
 impl Cause {
-    pub const ALL: [Cause; 3] = [Cause::Clock, Cause::NewerLogs, Cause::SecondWriter];
+    pub const ALL: [Cause; 4] = [Cause::Clock, Cause::ClockLeap, Cause::NewerLogs, Cause::SecondWriter];
 
     /// The name of the cause in metrics and responses.
     pub fn name(self) -> &'static str {
         match self {
             Cause::Clock => "clock",
+            Cause::ClockLeap => "clock_leap",
             Cause::NewerLogs => "newer_logs",
             Cause::SecondWriter => "second_writer",
         }
@@ -225,6 +227,7 @@ impl DeletionStatus {
             let (cause, remedy) = match suspension.cause {
                 SuspensionCause::NewerLogs => (Cause::NewerLogs, REMEDY_OF_NEWER_LOGS),
                 SuspensionCause::SecondWriter => (Cause::SecondWriter, REMEDY_OF_SECOND_WRITER),
+                SuspensionCause::ClockLeap(_) => (Cause::ClockLeap, REMEDY_OF_CLOCK_LEAP),
             };
             Finding { cause, message: format!("{}. {remedy}", suspension.message) }
         });
@@ -232,6 +235,8 @@ impl DeletionStatus {
     }
 }
 
+const REMEDY_OF_CLOCK_LEAP: &str =
+    "Correct the clocks, which resumes deletion. Otherwise make sure that the new time is right";
 const REMEDY_OF_NEWER_LOGS: &str =
     "Repeat the undeletes and the changes of retention, compaction and replica assignments that the metadata has lost";
 const REMEDY_OF_SECOND_WRITER: &str =

@@ -1,6 +1,8 @@
 //! Guards against data deletion caused by a wrong clock. The active controller compares the clocks of all nodes. In
 //! addition, when one broker suspends the deletion of data, the controller passes that suspension on to the other
 //! brokers.
+//!
+//! The monotonic time in this module is that of the boot clock, so that readings stay comparable after a sleep.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,6 +10,8 @@ use std::time::Duration;
 use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features};
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
+
+use super::clock_leaps::LeapDetector;
 
 /// How long a node's clock reading stays valid. Expired readings are still used while a running node's clock disagrees
 /// with the time that a majority last agreed on.
@@ -31,6 +35,7 @@ pub(super) struct DeletionMonitor {
     clocks: Clocks,
     /// The clock offset, as in `offsets`, that a majority of the nodes last agreed on.
     last_majority: Option<i64>,
+    leaps: LeapDetector,
     /// The deletion suspensions reported by all brokers, merged. `None` until a broker has reported.
     suspensions: Option<Suspensions>,
 }
@@ -76,6 +81,7 @@ impl DeletionMonitor {
             waits_until,
             clocks: Clocks::Unknown,
             last_majority: None,
+            leaps: LeapDetector::default(),
             suspensions: None,
         }
     }
@@ -104,6 +110,9 @@ impl DeletionMonitor {
         self.update(now, own, image, registered.map(|id| (id, WallTime(request.wall_time_ms))));
         let suspensions = self.suspensions.get_or_insert_default();
         suspensions.merge(suspensions_from_pb(&request.suspensions));
+        if let Clocks::Majority(offset) = self.clocks {
+            self.leaps.update(suspensions, WallTime(offset.saturating_add(millis(now))), offset);
+        }
         let reference = match self.clocks {
             Clocks::Unknown => None,
             Clocks::Split => Some(own.0.saturating_sub(millis(now))),
@@ -142,6 +151,7 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
+        self.leaps.observe(WallTime(offset.saturating_add(millis(now))), offset);
         // At first, a majority of all nodes must agree on the time, including nodes that have not reported. That has
         // now happened, so from now on a majority of the running nodes is enough. Relax the rule only once a broker has
         // reported. Before that, the metadata log may not be replayed yet, so `expected` may omit the brokers.
@@ -175,7 +185,9 @@ impl DeletionMonitor {
             Some(suspensions) => suspensions.unconfirmed().next().is_none(),
             None => reporting_brokers(image).next().is_none(),
         };
-        is_clear && self.majority_time(now).is_some_and(|majority| majority.0.abs_diff(own.0) <= MAX_CLOCK_SKEW_MS)
+        is_clear
+            && !self.leaps.has_leaped()
+            && self.majority_time(now).is_some_and(|majority| majority.0.abs_diff(own.0) <= MAX_CLOCK_SKEW_MS)
     }
 }
 
@@ -222,7 +234,7 @@ mod tests {
         assert_eq!(monitor.check(wrong, &image, &request).skews, [pb::ClockSkew { node_id: 1, ahead_ms: 29 * DAY }]);
         assert_eq!((monitor.may_expire(wrong, &image), monitor.trusted_time(wrong)), (false, right.1));
         assert!(monitor.may_expire(right, &image));
-        let suspensions = vec![pb::Suspension { id: 1, message: Some("why".to_owned()), is_second_writer: false }];
+        let suspensions = vec![pb::Suspension { id: 1, message: Some("why".to_owned()), ..Default::default() }];
         monitor.check(right, &image, &pb::CheckDeletionRequest { suspensions, ..request });
         assert!(!monitor.may_expire(right, &image));
     }
@@ -232,7 +244,7 @@ mod tests {
         let (image, request) = (MetadataImage::default(), pb::CheckDeletionRequest::default());
         let mut monitor = DeletionMonitor::new(BrokerId(1), MonotonicTime::default());
         // Each step lists: the days by which node 1's clock is ahead, the same for nodes 2 and 3 (`None` if stopped),
-        // the expected `may_expire`, and the days by which `trusted_time` should be ahead.
+        // whether all clocks agree, and the days by which `trusted_time` should be ahead.
         let steps = [
             (30, [Some(0), Some(0)], false, 0),
             (30, [Some(0), None], false, 0),
@@ -244,16 +256,31 @@ mod tests {
             // By this step, the monitor has dropped the readings of the stopped nodes.
             (60, [None, None], true, 60),
         ];
-        for (step, (own, others, may_expire, trusted)) in (1..).zip(steps) {
+        for (step, (own, others, agree, trusted)) in (1..).zip(steps) {
             let now = MonotonicTime::from_millis(step * 600_000);
             let time = |days: i64| WallTime(days * DAY + millis(now));
             let (clocks, others) = ((now, time(own)), others.map(|days| days.map(time)));
             monitor.record_voter_clocks(clocks, &image, &[BrokerId(2), BrokerId(3)].into_iter().zip(others).collect());
-            assert_eq!(monitor.check(clocks, &image, &request).skews.is_empty(), may_expire, "{step}");
+            assert_eq!(monitor.check(clocks, &image, &request).skews.is_empty(), agree, "{step}");
             let outcome = (monitor.may_expire(clocks, &image), monitor.trusted_time(clocks));
-            assert_eq!(outcome, (may_expire, time(trusted)), "{step}");
+            assert_eq!(outcome, (false, time(trusted)), "the clock is outvoted, or the majority has leaped: {step}");
         }
-        let after_sleep = (MonotonicTime::from_millis(4_800_001), WallTime(90 * DAY));
-        assert_eq!(monitor.trusted_time(after_sleep), after_sleep.1, "a lone clock needs no new comparison");
+        let after_pause = (MonotonicTime::from_millis(4_800_001), WallTime(90 * DAY));
+        assert_eq!(monitor.trusted_time(after_pause), after_pause.1, "a lone clock needs no new comparison");
+    }
+
+    #[test]
+    fn a_leap_of_a_single_node_stops_expiry_before_a_broker_asks_and_reaches_it_with_the_new_time() {
+        let (image, now) = (MetadataImage::default(), MonotonicTime::from_millis(10));
+        let (right, wrong) = ((now, WallTime(DAY)), (now, WallTime(31 * DAY)));
+        let mut monitor = DeletionMonitor::new(BrokerId(1), now);
+        for (clocks, is_right) in [(right, true), (wrong, false), (right, true)] {
+            monitor.record_voter_clocks(clocks, &image, &BTreeMap::new());
+            assert!(is_right || !monitor.may_expire(clocks, &image));
+            let reply = monitor.check(clocks, &image, &pb::CheckDeletionRequest::default());
+            let is_clear = suspensions_from_pb(&reply.suspensions).unconfirmed().next().is_none();
+            assert_eq!((reply.majority_time_ms, is_clear), (Some(clocks.1.0), is_right));
+            assert_eq!(monitor.may_expire(clocks, &image), is_right);
+        }
     }
 }

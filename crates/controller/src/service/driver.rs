@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::task::spawn_blocking;
-use raftsman_env::time::{Instant, sleep_until, system_time};
+use raftsman_env::time::{BootInstant, Instant, sleep_until, system_time};
 use raftsman_metadata::BudgetForecast;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage, NodeLimits};
 use raftsman_rpc::controller::{BrokerHeartbeatReply, CheckDeletionReply, CheckDeletionRequest};
@@ -84,6 +84,7 @@ pub(crate) struct Driver {
     loads: LoadSurvey,
     workers: Workers,
     started: Instant,
+    started_on_boot_clock: BootInstant,
     active: watch::Sender<bool>,
     done: mpsc::UnboundedSender<TaskResult>,
     responses: HashMap<RequestId, oneshot::Sender<RequestResult>>,
@@ -118,6 +119,7 @@ impl Driver {
             loads,
             workers,
             started: Instant::now(),
+            started_on_boot_clock: BootInstant::now(),
             active,
             done: done_sender,
             responses: HashMap::new(),
@@ -159,8 +161,9 @@ impl Driver {
         MonotonicTime::from_start(self.started.elapsed())
     }
 
+    /// The boot clock and the wall clock, for the [`DeletionMonitor`].
     fn clocks(&self) -> (MonotonicTime, WallTime) {
-        (self.now(), system_time().into())
+        (MonotonicTime::from_start(self.started_on_boot_clock.elapsed()), system_time().into())
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -189,7 +192,7 @@ impl Driver {
             self.step(Event::LeadershipLost);
         }
         self.leads_in_term = term;
-        self.deletion = DeletionMonitor::new(self.config.node_id, self.now());
+        self.deletion = DeletionMonitor::new(self.config.node_id, self.clocks().0);
         if term.is_some() {
             if self.quorum.node.feed().image().cluster_id.is_none() {
                 self.survey_for_new_cluster().await;
@@ -307,7 +310,8 @@ impl Driver {
 
     /// Passes an input to the actor, starts the next decision, and carries out the effects.
     fn drive(&mut self, input: impl FnOnce(&mut Actor<StdRng>, MonotonicTime, &mut Vec<Effect>)) {
-        let clocks @ (now, _) = self.clocks();
+        let now = self.now();
+        let clocks = self.clocks();
         let Some(actor) = &mut self.actor else { return };
         let mut effects = std::mem::take(&mut self.effects);
         actor.set_wall_time(self.deletion.trusted_time(clocks));

@@ -5,6 +5,7 @@
 //! Connections that use the Kafka protocol are handed over to the threads of the crate `net`.
 
 mod audit_log;
+mod clock_leaps;
 mod controller_service;
 mod convert;
 mod deletion;

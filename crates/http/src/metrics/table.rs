@@ -271,8 +271,8 @@ metrics! {
     }
     "Deletion" {
         DELETION_SUSPENDED = Gauge "raftsman_deletion_suspended" ["cause"]
-            "1 while deletion is suspended on any node of the cluster. The cause is `clock`, `newer_logs` or \
-             `second_writer`.";
+            "1 while deletion is suspended on any node of the cluster. The cause is `clock`, `clock_leap`, \
+             `newer_logs` or `second_writer`.";
     }
     "Backups" {
         BACKUP_AGE = Gauge "raftsman_backup_age_seconds" []

@@ -1,6 +1,8 @@
 //! Positions in the metadata's history, and suspensions of deletion.
 
-use raftsman_metadata::{Activation, MetadataPosition, MetadataRecord, Suspension, SuspensionCause, Suspensions};
+use raftsman_metadata::{
+    Activation, ClockLeap, MetadataPosition, MetadataRecord, Suspension, SuspensionCause, Suspensions,
+};
 use raftsman_types::{BrokerId, WallTime};
 
 use crate::controller as pb;
@@ -37,6 +39,10 @@ pub fn suspensions_to_pb(suspensions: &Suspensions) -> Vec<pb::Suspension> {
         id: *id,
         message: suspension.as_ref().map(|suspension| suspension.message.to_string()),
         is_second_writer: suspension.as_ref().is_some_and(|it| it.cause == SuspensionCause::SecondWriter),
+        clock_leap: suspension.as_ref().and_then(|it| match it.cause {
+            SuspensionCause::ClockLeap(leap) => Some(pb::ClockLeap { from_ms: leap.from.0, to_ms: leap.to.0 }),
+            SuspensionCause::NewerLogs | SuspensionCause::SecondWriter => None,
+        }),
     };
     suspensions.0.iter().map(convert).collect()
 }
@@ -44,7 +50,13 @@ pub fn suspensions_to_pb(suspensions: &Suspensions) -> Vec<pb::Suspension> {
 /// The inverse of [`suspensions_to_pb`].
 pub fn suspensions_from_pb(suspensions: &[pb::Suspension]) -> Suspensions {
     let convert = |it: &pb::Suspension| {
-        let cause = if it.is_second_writer { SuspensionCause::SecondWriter } else { SuspensionCause::NewerLogs };
+        let cause = match it.clock_leap {
+            Some(pb::ClockLeap { from_ms, to_ms }) => {
+                SuspensionCause::ClockLeap(ClockLeap { from: WallTime(from_ms), to: WallTime(to_ms) })
+            }
+            None if it.is_second_writer => SuspensionCause::SecondWriter,
+            None => SuspensionCause::NewerLogs,
+        };
         (it.id, it.message.as_deref().map(|message| Suspension { cause, message: message.into() }))
     };
     Suspensions(suspensions.iter().map(convert).collect())

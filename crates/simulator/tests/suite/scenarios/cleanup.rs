@@ -1,5 +1,6 @@
 //! Compaction, retention and DeleteRecords on the brokers' own disks.
 
+use raftsman_client::OffsetAt;
 use raftsman_env::random::random_range;
 use raftsman_env::time::sleep;
 use raftsman_log::fs::FileSystem;
@@ -54,6 +55,29 @@ fn retention_and_delete_records_remove_only_what_is_due() {
         let faults = Vec::from_iter(Fault::ALL.into_iter().filter(|fault| *fault != Fault::ClockJump));
         sleep(millis(3000..5000)).await;
         cluster.inject_random_faults(&faults, 4).await;
+        verify_replicas(&cluster, log).await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn clocks_that_leap_ahead_expire_nothing_and_retention_resumes_when_they_return() {
+    for_each_seed(0..2, || async {
+        let layout = choose(&[Layout::Combined { nodes: 1, controllers: 1 }, Layout::THREE]);
+        let (mut cluster, log) = start(layout, &[("segment.ms", "500"), ("retention.ms", "20000")]).await;
+        sleep(millis(3000..5000)).await;
+        let leap_ms = random_range(600_000..3_000_000_000);
+        for offset_ms in [leap_ms, 0] {
+            for id in cluster.ids() {
+                cluster.node(id).process().unwrap().set_wall_clock_offset(offset_ms);
+                sleep(millis(0..choose(&[10, 2000]))).await;
+            }
+            sleep(millis(2000..4000)).await;
+            let starts = cluster.admin().list_offsets(log.partitions(), OffsetAt::Earliest).await;
+            let has_expired = starts.into_values().any(|start| start.unwrap().unwrap().offset > 0);
+            assert!(offset_ms == 0 || !has_expired, "records expired after a leap of {leap_ms} ms");
+        }
+        sleep(millis(20_000..21_000)).await;
         verify_replicas(&cluster, log).await;
     });
 }
