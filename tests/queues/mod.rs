@@ -6,4 +6,5 @@ mod delays;
 mod failover;
 mod operating;
 mod redrive;
+mod retention;
 pub mod rig;

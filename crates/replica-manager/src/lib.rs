@@ -73,6 +73,7 @@ pub use config::{CleanerConfig, RemoteConfig, ReplicaConfig, StreamTimeouts};
 pub use consumer_lag::{LagSurvey, ReplicationLags};
 pub use contact::deletion_guard::DeletionGuard;
 pub use contact::heartbeats::HeartbeatOutcome;
+pub use contact::job_guard::JobGuard;
 pub use contact::link::{BoxFuture, ControllerLink, IsrChange, IsrChangeFailure, IsrChangeResult};
 pub use description::{DirectoryDescription, DirectoryState};
 pub use integrity::findings::{Corruption, QuarantineEntry, RepairStatus};

@@ -56,9 +56,9 @@ impl Policy {
 
 impl Retention {
     /// Whether `span`, the oldest span of a log of `total` bytes, has expired. As in Kafka, retention by size keeps at
-    /// least `retention.bytes`.
-    pub(crate) fn is_due(&self, span: &Span, total: u64, now: WallTime) -> bool {
-        self.ms.is_some_and(|ms| now.0.saturating_sub(span.newest_ms) > ms)
+    /// least `retention.bytes`. `is_needed` is [`Leader::is_needed`](crate::Leader::is_needed).
+    pub(crate) fn is_due(&self, span: &Span, total: u64, now: WallTime, is_needed: &dyn Fn(Offset) -> bool) -> bool {
+        self.ms.is_some_and(|ms| now.0.saturating_sub(span.newest_ms) > ms && !is_needed(span.end))
             || self.bytes.is_some_and(|bytes| !span.is_active && total.saturating_sub(span.bytes) >= bytes)
     }
 
@@ -71,10 +71,16 @@ impl Retention {
     }
 
     /// The start offset of a log of `spans` after retention. `None` if no span has expired.
-    pub(crate) fn start(&self, spans: &[Span], high_watermark: Offset, now: WallTime) -> Option<Offset> {
+    pub(crate) fn start(
+        &self,
+        spans: &[Span],
+        high_watermark: Offset,
+        now: WallTime,
+        is_needed: &dyn Fn(Offset) -> bool,
+    ) -> Option<Offset> {
         let (mut total, mut start) = (spans.iter().fold(0u64, |sum, span| sum.saturating_add(span.bytes)), None);
         for span in spans {
-            if span.end > high_watermark || !self.is_due(span, total, now) {
+            if span.end > high_watermark || !self.is_due(span, total, now, is_needed) {
                 break;
             }
             (total, start) = (total.saturating_sub(span.bytes), Some(span.end));

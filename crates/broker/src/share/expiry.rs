@@ -1,4 +1,4 @@
-//! Warns of dead letters that retention will remove before anyone has redriven or purged them.
+//! Warns of dead letters that a shortened retention will remove before anyone has redriven or purged them.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
@@ -57,7 +57,11 @@ impl ShareService {
         let image = self.0.shared.image();
         let previous = self.0.old_dead_letters.lock().clone();
         let mut measured = HashMap::new();
-        for (topic, _) in queues_by_topic(&image).into_values() {
+        for (topic, groups) in queues_by_topic(&image).into_values() {
+            let is_guarded = groups.iter().any(|group| image.has_queue_settings(group));
+            if is_guarded && !image.expires_jobs(&topic.name, own_id, file) {
+                continue;
+            }
             let config = image.topic_config(&topic.name, Some(own_id), file).ok();
             let Some(config) = config.filter(|it| it.cleanup_policy.delete && it.retention_ms >= 0) else { continue };
             for (index, partition) in topic.partitions.iter().filter(|(_, it)| it.leader == Some(own_id)) {

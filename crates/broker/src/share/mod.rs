@@ -7,8 +7,8 @@
 //! There is no timer per record. The next request or periodic check detects expired locks, backoffs and delays.
 //!
 //! Reading order: [`ShareService`], `driver`, `reading`, `decoding`, `waiting`, `dead_letters`, `sessions`,
-//! `session_partitions`, `pace`, `settings`. For monitoring: `progress`, `backlog`, `abandoned`, `findings`,
-//! `outcomes`, `streak`, `retention`, `expiry`.
+//! `session_partitions`, `pace`, `settings`. For retention: `job_guard`, `readers`. For monitoring: `progress`,
+//! `backlog`, `abandoned`, `findings`, `outcomes`, `streak`, `retention`, `expiry`.
 
 mod abandoned;
 mod backlog;
@@ -18,12 +18,14 @@ mod decoding;
 mod driver;
 mod expiry;
 mod findings;
+mod job_guard;
 mod location;
 mod metrics;
 mod offsets;
 mod outcomes;
 mod pace;
 mod progress;
+mod readers;
 pub(crate) mod reading;
 mod retention;
 mod session_partitions;
@@ -88,6 +90,7 @@ struct Inner {
     slots: Mutex<Slots>,
     backlogs: Mutex<HashMap<GroupPartition, backlog::Measurement>>,
     old_dead_letters: Mutex<HashMap<TopicIdPartition, expiry::OldDeadLetters>>,
+    lookups: job_guard::Lookups,
 }
 
 struct Slots {
@@ -132,6 +135,7 @@ impl ShareService {
             slots: Mutex::new(Slots { by_group: HashMap::new() }),
             backlogs: Mutex::default(),
             old_dead_letters: Mutex::default(),
+            lookups: job_guard::Lookups::new(),
         });
         inner.shared.tokio.spawn(boxed(waiting::check_periodically(Arc::downgrade(&inner))));
         ShareService(inner)

@@ -15,7 +15,7 @@ use rand::seq::SliceRandom;
 
 use super::ShareService;
 
-const INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const INTERVAL: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The approximate size limit of a request.
 const MAX_REQUEST_BYTES: usize = 512 * 1024;

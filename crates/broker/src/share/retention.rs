@@ -18,7 +18,7 @@ use super::{Backlog, ShareService};
 const REMOVED_WARNING_MS: i64 = 7 * 86_400_000;
 
 impl ShareService {
-    /// Finds the backlogs that have used half of their topic's retention.
+    /// Finds the backlogs that have used half of a retention limit that applies to them.
     pub(super) fn endangered_jobs(&self, own_id: BrokerId, file: &StaticSettings) -> Vec<Condition> {
         let image = self.0.shared.image();
         let logs = LazyCell::new(|| -> BTreeMap<_, _> {
@@ -33,7 +33,8 @@ impl ShareService {
                 let limit = u64::try_from(config.retention_bytes).ok()?;
                 danger_by_size(&backlog, logs.get(&(topic.name.clone(), at.partition))?, limit)
             };
-            let (setting, danger) = danger_by_age(&backlog, &config).or_else(by_size)?;
+            let can_expire = !image.is_queue(&group, topic) || image.expires_jobs(&topic.name, own_id, file);
+            let (setting, danger) = danger_by_age(&backlog, &config).filter(|_| can_expire).or_else(by_size)?;
             let message = format!(
                 "retention will remove unfinished jobs: {danger}. Start more workers, or run: raftsman topics alter {} \
                  -c {setting}=-1",

@@ -96,6 +96,7 @@ impl ShareService {
         drivers.retain(|driver| driver.is_busy());
         stream::iter(drivers).for_each_concurrent(MAX_CONCURRENT_CHECKS, |driver| self.check_driver(driver)).await;
         self.expire_backlogs(now);
+        self.0.lookups.expire(now);
         let measured = self.0.backlogs.lock().keys().cloned().collect();
         self.0.shared.abandoned.flush(&self.0.shared.image(), &measured);
         self.0.shared.outcomes.sweep(now);

@@ -17,7 +17,7 @@ use super::read::{Reader, choose_broker};
 use super::render::render;
 use super::spec::{PARTIAL_KEY, Spec, Subject, Topic};
 use super::state::{State, TopicState};
-use super::values::is_throttle;
+use super::values::is_operational;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Internal topics, default values and the throttles of reassignments are left out.
@@ -146,7 +146,7 @@ fn hidden_overrides(state: &State) -> Option<String> {
 pub(super) fn to_spec(state: &State) -> Spec {
     let topic = |topic: &TopicState| {
         let mut config = topic.config.overrides.clone();
-        config.retain(|name, _| !is_throttle(name));
+        config.retain(|name, _| !is_operational(name));
         let replication_factor = topic.replication_factors.first().and_then(|factor| i16::try_from(*factor).ok());
         Topic { partitions: Some(topic.partitions), replication_factor, config }
     };

@@ -12,7 +12,7 @@ use raftsman_types::{listed, validate_topic_name};
 use super::risk::{self, Flag, Protected, Risk};
 use super::spec::{ANY_USER, Problem, Settings, Spec, Subject, Topic};
 use super::state::{Config, State, TopicState};
-use super::values::{Scope, is_throttle};
+use super::values::{Scope, is_operational};
 
 #[derive(Debug, Default)]
 pub struct Plan {
@@ -162,7 +162,7 @@ impl Plan {
             }
             _ => {}
         }
-        let is_kept = |name: &str| is_throttle(name) || (present.is_mirror && Mirror::follows_setting(name));
+        let is_kept = |name: &str| is_operational(name) || (present.is_mirror && Mirror::follows_setting(name));
         self.settings(subject, Scope::Topic, &topic.config, &present.config, &is_kept);
     }
 

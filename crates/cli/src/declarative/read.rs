@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::risk;
 use super::spec::{Settings, Spec, Topic, is_internal};
 use super::state::{Config, Identity, State, TopicState};
-use super::values::{Scope, boolean, is_throttle, normalize_entity};
+use super::values::{Scope, boolean, is_operational, normalize_entity};
 
 /// With synonyms, the settings of a topic take about 4 kB of a response.
 const MAX_NAMES_PER_REQUEST: usize = 500;
@@ -134,7 +134,7 @@ impl<'a> Reader<'a> {
         .await?;
         let has_other_overrides = |(name, present): (&String, &TopicState)| {
             let is_declared = |key: &String| topics.get(name).is_some_and(|topic| topic.config.contains_key(key));
-            present.config.overrides.keys().any(|key| !is_declared(key) && !is_throttle(key))
+            present.config.overrides.keys().any(|key| !is_declared(key) && !is_operational(key))
         };
         if !self.state.topics.iter().any(has_other_overrides) {
             return Ok(());

@@ -154,8 +154,8 @@ pub fn normalize_entity(mut entity: QuotaEntity) -> QuotaEntity {
     entity
 }
 
-/// Whether reassignments set and remove this topic setting.
-pub fn is_throttle(name: &str) -> bool {
-    [topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name(), topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name()]
-        .contains(&name)
+/// Whether a reassignment or a restore writes this topic setting, so that it does not belong in a file.
+pub fn is_operational(name: &str) -> bool {
+    let throttles = [topic::LEADER_REPLICATION_THROTTLED_REPLICAS, topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS];
+    throttles.iter().any(|throttle| throttle.name() == name) || name == topic::RESTORE_TIMESTAMP_MS.name()
 }

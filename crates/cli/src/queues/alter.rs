@@ -41,7 +41,7 @@ pub struct Alter {
     /// Delay every job by this time. This changes the topic, and ends a --max-delay.
     #[arg(long, value_name = "DURATION", value_parser = duration_ms, conflicts_with = "max_delay")]
     delay: Option<i64>,
-    /// A setting of the queue's topic, such as retention.ms, which also removes unfinished jobs; may be repeated.
+    /// A setting of the queue's topic; may be repeated. A shortened retention.ms also removes unfinished jobs.
     #[arg(short, long, value_name = "KEY=VALUE", value_parser = setting_with_units)]
     config: Vec<(String, String)>,
     /// Change the topic even if other groups read it.

@@ -9,7 +9,7 @@ use raftsman_metadata::{
 };
 use raftsman_settings::{ConfigKey, InvalidConfig, Restored, TopicConfig, topic};
 use raftsman_tiering::is_incomplete;
-use raftsman_types::{TopicId, TopicIdPartition, Uuid};
+use raftsman_types::{TopicId, TopicIdPartition, Uuid, WallTime};
 use ring::digest::{SHA256, digest};
 
 pub(super) struct Plan {
@@ -20,6 +20,8 @@ pub(super) struct Plan {
     pub configs: BTreeMap<String, String>,
     next_producer_id: i64,
     is_complete: bool,
+    /// Whether records can expire by a `retention.ms` that the user has not chosen for this restore.
+    can_expire: bool,
 }
 
 impl Plan {
@@ -33,7 +35,10 @@ impl Plan {
         let mut configs = settings(image, old, defaults)?;
         configs.extend(overrides.iter().cloned());
         let policy = topic::CLEANUP_POLICY.set_in(&configs);
-        let is_compacted = policy.unwrap_or(image.topic_config(&old.name, None, defaults.0)?.cleanup_policy).compact;
+        let before = image.topic_config(&old.name, None, defaults.0)?;
+        let policy = policy.unwrap_or(before.cleanup_policy);
+        let is_compacted = policy.compact;
+        let has_chosen_retention = overrides.iter().any(|(key, _)| key == topic::RETENTION_MS.name());
         let usage = if is_compacted { RemoteLogUse::Restoring } else { RemoteLogUse::Tiered };
         match is_compacted {
             true => configs.remove(topic::REMOTE_STORAGE_ENABLE.name()),
@@ -56,6 +61,7 @@ impl Plan {
             next_producer_id: image.next_producer_id,
             is_complete: image.remote_logs_of(old.id).filter(|(_, log)| !is_incomplete(log)).count()
                 == old.partitions.len(),
+            can_expire: policy.delete && before.retention_ms >= 0 && !has_chosen_retention,
         })
     }
 
@@ -81,7 +87,10 @@ impl Plan {
         self.logs().map(|(_, log)| log.bytes).sum()
     }
 
-    pub(super) fn request(&self, topic_id: TopicId, brokers: usize) -> NewTopic {
+    /// The retention of the restored records counts from `now`, because they may have expired since the backup.
+    pub(super) fn request(&self, topic_id: TopicId, brokers: usize, now: WallTime) -> NewTopic {
+        let restored_at = self.can_expire.then(|| (topic::RESTORE_TIMESTAMP_MS.to_string(), now.0.to_string()));
+        let configs = restored_at.into_iter().chain(self.configs.clone());
         let restored =
             RestoredTopic { topic_id, next_producer_id: self.next_producer_id, partitions: self.partitions.clone() };
         NewTopic {
@@ -89,7 +98,7 @@ impl Plan {
             partitions: self.partitions.len().try_into().ok(),
             replication_factor: self.old_replicas.min(brokers).try_into().ok(),
             assignments: Vec::new(),
-            configs: self.configs.clone().into_iter().chain(TopicSource::Backup(restored).to_entries()).collect(),
+            configs: configs.chain(TopicSource::Backup(restored).to_entries()).collect(),
         }
     }
 }
@@ -175,6 +184,9 @@ mod tests {
             let image = MetadataImage::from_snapshot(1, [created].into_iter().chain(pairs(own).into_iter().map(set)));
             let [old, new] = [old_file, new_file].map(|file| StaticSettings::from_iter(pairs(file)));
             let plan = Plan::new((&image, image.topic(topic_id).unwrap()), "t", (&old, &new), &pairs(flags)).unwrap();
+            let restored_at = plan.request(topic_id, 1, WallTime(7)).configs.remove("restore.timestamp.ms");
+            let can_expire = !expected.contains(" retention.ms") && expected != "cleanup.policy=compact";
+            assert_eq!(restored_at.as_deref(), can_expire.then_some("7"), "{expected}");
             assert_eq!(Vec::from_iter(plan.configs), pairs(expected), "{own} | {old_file} | {new_file}");
         }
     }

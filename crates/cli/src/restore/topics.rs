@@ -10,8 +10,10 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::describe_unserved;
 use raftsman_cli_support::output::{count, say};
 use raftsman_client::{Metadata, ReadRequest};
+use raftsman_env::time::system_time;
 use raftsman_metadata::RemoteLog;
 use raftsman_schemas::registry::TOPIC as SCHEMAS;
+use raftsman_settings::topic;
 use raftsman_tiering::{Bucket, BucketError, Destination, ObjectPrefix, Piece};
 use raftsman_types::{ErrorCode, TopicId, TopicIdPartition, TopicPartition, is_internal_topic};
 use tokio::sync::Semaphore;
@@ -119,7 +121,7 @@ async fn restore_topic(
     let topic_id = free_id(restore, plan).await?;
     say!("{name}: copying to {}/", ObjectPrefix::path_of_topic(&restore.target.cluster_id, topic_id));
     let aborted = copy(restore, plan, topic_id, progress).await?;
-    restore.client.create_topic(&plan.request(topic_id, brokers), false).await?;
+    restore.client.create_topic(&plan.request(topic_id, brokers, system_time().into()), false).await?;
     wait_until_served(restore, plan).await?;
     let mut notes = String::new();
     if brokers < plan.old_replicas {
@@ -136,8 +138,13 @@ async fn restore_topic(
 async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure> {
     let mut reason = String::new();
     for id in plan.ids(&restore.target.cluster_id, restore.arguments.as_of) {
-        match restore.client.create_topic(&plan.request(id, restore.target.brokers), true).await {
+        match restore.client.create_topic(&plan.request(id, restore.target.brokers, system_time().into()), true).await {
             Ok(()) => return Ok(id),
+            Err(error) if error.to_string().contains(topic::RESTORE_TIMESTAMP_MS.name()) => {
+                return Err(Failure::Message(format!(
+                    "{error}. Upgrade the cluster, or add --config retention.ms=-1 to keep the restored records"
+                )));
+            }
             // An ID that is in use has no error code of its own. If the error has another cause, every ID is rejected.
             Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => reason = error.to_string(),
             Err(error) => return Err(error.into()),
@@ -196,7 +203,7 @@ async fn wait_until_served(restore: &Restore<'_>, plan: &Plan) -> Result<(), Fai
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                     say!(
                         "{}: retention has removed its oldest records; to keep them, delete the topic and restore it with \
-                         --config retention.ms=-1",
+                         --config retention.ms=-1 --config retention.bytes=-1",
                         plan.name
                     );
                     return Ok(());

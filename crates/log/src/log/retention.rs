@@ -76,12 +76,19 @@ impl Log {
     /// checkpoints the new log start offset. One call removes at most [`SEGMENTS_PER_STEP`] segments, so call again if
     /// that many were removed.
     ///
+    /// `is_needed` gets the end offset of each segment that exceeds `retention.ms`, and can exempt it from that limit.
+    ///
     /// # Errors
     /// An I/O error. After a transient error, the log start offset has moved and the next call removes the remaining
     /// files. Any other error takes the log offline.
-    pub fn delete_old_segments(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, LogError> {
+    pub fn delete_old_segments(
+        &mut self,
+        upto: Offset,
+        now: WallTime,
+        is_needed: &dyn Fn(Offset) -> bool,
+    ) -> Result<DeletedSegments, LogError> {
         self.check_online()?;
-        let deleted = self.delete_due(upto, now);
+        let deleted = self.delete_due(upto, now, is_needed);
         Ok(self.take_offline_unless_transient(deleted)?)
     }
 
@@ -138,12 +145,17 @@ impl Log {
         Ok(hold.filter(|_| is_holding_others))
     }
 
-    fn delete_due(&mut self, upto: Offset, now: WallTime) -> Result<DeletedSegments, StorageError> {
+    fn delete_due(
+        &mut self,
+        upto: Offset,
+        now: WallTime,
+        is_needed: &dyn Fn(Offset) -> bool,
+    ) -> Result<DeletedSegments, StorageError> {
         self.remove_segments_below_start(now)?;
         if self.has_segments_below_start() {
             return Ok(DeletedSegments::default());
         }
-        let (mut due, expired) = self.count_due(upto, now)?;
+        let (mut due, expired) = self.count_due(upto, now, is_needed)?;
         if due == self.segments.len() {
             match self.roll(self.log_end_offset, now) {
                 // If the roll fails for lack of disk space or file descriptors, keep the active segment but delete the
@@ -165,7 +177,12 @@ impl Log {
     }
 
     /// Returns how many of the oldest segments retention should remove, and how many of those exceed `retention.ms`.
-    fn count_due(&self, upto: Offset, now: WallTime) -> Result<(usize, usize), StorageError> {
+    fn count_due(
+        &self,
+        upto: Offset,
+        now: WallTime,
+        is_needed: &dyn Fn(Offset) -> bool,
+    ) -> Result<(usize, usize), StorageError> {
         let retention_bytes = self.config.retention_bytes;
         let mut size = self.size_in_bytes();
         let mut due = 0;
@@ -178,7 +195,7 @@ impl Log {
             }
             // A segment whose records are lost or skipped has no age of its own, so it expires with the next one.
             let next = self.segments.get(i + 1).filter(|_| segment.size <= BATCH_HEADER_BYTES as u64);
-            let too_old = self.is_too_old(next.unwrap_or(segment), now)?;
+            let too_old = self.is_too_old(next.unwrap_or(segment), now)? && !is_needed(next_base);
             // Like Kafka, keep at least `retention.bytes`: a segment is removed only if the remaining segments still
             // reach that size.
             let too_much = retention_bytes >= 0 && size - segment.size >= retention_bytes as u64;

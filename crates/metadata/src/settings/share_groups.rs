@@ -1,15 +1,30 @@
-use raftsman_settings::{InvalidConfig, group};
+use raftsman_settings::{InvalidConfig, group, topic};
+use raftsman_types::BrokerId;
 
 use crate::features::RAFTSMAN_METADATA_VERSION;
-use crate::{ConfigResource, MetadataImage, Settings, TopicImage};
+use crate::{ConfigResource, MetadataImage, Settings, StaticSettings, TopicImage};
 
 impl MetadataImage {
     /// Whether a share group reads a topic as a queue: with a retry backoff, in key order, or with a delivery delay.
     pub fn is_queue(&self, group: &str, topic: &TopicImage) -> bool {
-        let has_queue_settings = self.configs.get(&ConfigResource::group(group)).is_some_and(|own| {
+        self.has_queue_settings(group) || self.delivery_delay_ms(topic).is_some()
+    }
+
+    /// Whether a share group reads every topic as a queue: with a retry backoff, or in key order.
+    pub fn has_queue_settings(&self, group: &str) -> bool {
+        self.configs.get(&ConfigResource::group(group)).is_some_and(|own| {
             is_ordered(own) || has_backoff(own) && group::SHARE_RETRY_BACKOFF_MAX_MS.set_in(&**own) != Some(0)
-        });
-        has_queue_settings || self.delivery_delay_ms(topic).is_some()
+        })
+    }
+
+    /// Whether a topic's `retention.ms` also removes a queue's unfinished jobs and unhandled dead letters. It does if
+    /// the topic has shortened it, to less than both the broker's default and Kafka's seven days. That the topic has a
+    /// value is no request to remove jobs, because links, restores and `queues create` set one too.
+    pub fn expires_jobs(&self, topic: &str, broker: BrokerId, file: &StaticSettings) -> bool {
+        let setting = topic::RETENTION_MS;
+        let Some(own_ms) = self.topic_setting(topic, setting).filter(|ms| *ms >= 0) else { return false };
+        let inherited = setting.parse(&self.own_or_inherited(&Settings::default(), setting.key(), Some(broker), file));
+        [inherited, setting.default_value()].into_iter().flatten().all(|ms| ms < 0 || own_ms < ms)
     }
 
     /// Whether the records of a topic are jobs to a share group: it is a queue, or has a dead-letter topic.
@@ -41,4 +56,31 @@ fn is_ordered(settings: &Settings) -> bool {
 
 fn has_backoff(settings: &Settings) -> bool {
     group::SHARE_RETRY_BACKOFF_MS.set_in(settings).is_some_and(|backoff_ms| backoff_ms > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::MetadataRecord;
+
+    #[test]
+    fn only_a_shortened_retention_expires_jobs() {
+        for (own_hours, broker_hours, expected) in [
+            (None, 1, false),
+            (Some(-1), 168, false),
+            (Some(167), 168, true),
+            (Some(168), 168, false),
+            (Some(24), 24, false),
+            (Some(24), -1, true),
+            (Some(720), -1, false),
+            (Some(720), 1_000, false),
+        ] {
+            let value = own_hours.map(|hours: i64| (hours * 3_600_000).max(-1).to_string().into());
+            let mut image = MetadataImage::default();
+            let resource = ConfigResource::topic("t");
+            image.replay_record(&MetadataRecord::SetConfig { resource, key: "retention.ms".into(), value });
+            let file = StaticSettings::from([("log.retention.hours".to_owned(), format!("{broker_hours}"))]);
+            assert_eq!(image.expires_jobs("t", BrokerId(1), &file), expected, "{own_hours:?} of {broker_hours}");
+        }
+    }
 }

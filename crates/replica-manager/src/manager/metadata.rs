@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use raftsman_metadata::{MetadataDelta, MetadataImage};
-use raftsman_types::{BrokerEpoch, TopicId};
+use raftsman_types::{BrokerEpoch, TopicId, TopicIdPartition};
 
 use crate::publish::{Publisher, abandoned, removing};
-use crate::{DeletionGuard, ReplicaManager};
+use crate::{DeletionGuard, JobGuard, ReplicaManager};
 
 impl ReplicaManager {
     /// Applies a change of the metadata: replicas are created or deleted, and start to lead or to
@@ -37,6 +37,19 @@ impl ReplicaManager {
     /// The guard that suspends the deletion of data on this broker, for example while its clock appears to be wrong.
     pub fn deletion_guard(&self) -> Option<&dyn DeletionGuard> {
         self.inner.core.config.deletion_guard.as_deref()
+    }
+
+    /// Lets `guard` exempt records from `retention.ms`. Call it before the first image is published.
+    pub fn set_job_guard(&self, guard: Arc<dyn JobGuard>) {
+        *self.inner.core.job_guard.write() = Some(guard);
+    }
+
+    /// Applies retention to a partition without waiting for the next check. Blocks on disk I/O.
+    pub fn apply_retention(&self, at: TopicIdPartition) {
+        if let Some(partition) = self.partition(at) {
+            partition.apply_retention();
+            partition.queue_copier();
+        }
     }
 
     /// Renames the directories of the replicas that `delete_moved` kept while the metadata was outdated. They are not

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use raftsman_log::{CleanedGroup, Compaction, CompactionLimits, DeletedSegments, LogError};
+use raftsman_settings::topic;
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
@@ -38,6 +39,19 @@ impl Partition {
     }
 }
 
+impl Partition {
+    /// Whether the records below `end` are exempt from `retention.ms`: the topic was restored less than that time ago,
+    /// or a queue has not finished them.
+    pub(super) fn is_needed(&self, end: Offset) -> bool {
+        let now = self.core.wall_time();
+        let Some(image) = self.core.deletion_permit() else { return true };
+        let retention_ms = self.settings.read().tiering.retention.ms.unwrap_or(i64::MAX);
+        let restored_ms = image.topic_setting(&self.topic, topic::RESTORE_TIMESTAMP_MS).filter(|ms| *ms >= 0);
+        restored_ms.is_some_and(|ms| now.0.saturating_sub(ms) <= retention_ms)
+            || self.core.job_guard.read().as_ref().is_some_and(|guard| guard.first_needed(&image, self.at) < end)
+    }
+}
+
 pub(super) fn log_retention(partition: &Partition, offsets: Range<Offset>, deleted: DeletedSegments) {
     let DeletedSegments { segments, bytes, expired } = deleted;
     let reason = {
@@ -63,13 +77,14 @@ impl Cleanup<'_> {
     /// Applies retention. Replicas roll and compact their segments independently, so only the leader advances the log
     /// start offset that consumers see. A follower on a full disk applies retention itself, because it has stopped
     /// replicating and so does not receive the leader's log start offset.
-    pub fn delete_old_segments(self, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
+    pub fn delete_old_segments(self, partition: &Partition, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
         let log = &self.policy.log;
         // A less compacted follower can exceed `retention.bytes` while its leader does not, and would delete live keys.
         let may_be_larger = log.compact && log.retention_bytes >= 0;
         let decides = matches!(self.state.role, Role::Leader(_)) || log.is_tiered || (is_disk_full && !may_be_larger);
         let upto = if decides { self.state.deletable_upto() } else { self.state.log.log_start_offset() };
-        self.state.log.delete_old_segments(upto, self.now)
+        // A tiered log still has its deleted segments in object storage.
+        self.state.log.delete_old_segments(upto, self.now, &|end| !log.is_tiered && partition.is_needed(end))
     }
 
     /// Starts a compaction of the committed part of the log. `None` if there is nothing to compact.

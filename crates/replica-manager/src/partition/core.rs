@@ -10,6 +10,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, Top
 use crate::activity::Activity;
 use crate::contact::catch_up::CatchUp;
 use crate::contact::heartbeats::{Contact, HeartbeatOutcome};
+use crate::contact::job_guard::JobGuard;
 use crate::contact::link::ControllerLink;
 use crate::disk::directory::{self, DirectoryOwner};
 use crate::incidents::{Incident, Incidents};
@@ -56,6 +57,7 @@ pub(crate) struct Core {
     pub object_findings: Findings,
     pub activity: Activity<Partition>,
     pub remote: Option<Arc<Remote>>,
+    pub job_guard: RwLock<Option<Arc<dyn JobGuard>>>,
     /// The last applied metadata image. It is empty until an image with this broker's registration has arrived.
     image: RwLock<Arc<MetadataImage>>,
     /// The same image as `image`, or `None` if no image has been applied under this broker's current registration.
@@ -87,6 +89,7 @@ impl Core {
             findings: Findings::default(),
             object_findings: Findings::default(),
             activity: Activity::default(),
+            job_guard: RwLock::default(),
             image: RwLock::default(),
             current: RwLock::default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),

@@ -102,7 +102,8 @@ impl Partition {
         let rolled = if may_roll { state.log.roll_if_due(self.core.wall_time()) } else { Ok(false) };
         // Delete old segments even if rolling the active segment failed. The roll may have failed on a full disk, and
         // the deletion frees space.
-        let deleted = self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments(is_disk_full)).transpose();
+        let deleted =
+            self.cleanup(&mut state).map(|cleanup| cleanup.delete_old_segments(self, is_disk_full)).transpose();
         for error in rolled.as_ref().err().into_iter().chain(deleted.as_ref().err()) {
             self.directory().log_failed(&self.core, error);
         }

@@ -16,9 +16,11 @@ impl<L: Leader> Round<'_, L> {
         let RemoteLog { start, end, bytes, max_timestamp, .. } = self.log;
         let remote = (start < end).then_some(Span { end, bytes, newest_ms: max_timestamp, is_active: false });
         let spans: Vec<Span> = remote.into_iter().chain(self.local.uncopied.iter().copied()).collect();
-        let due = self.local.policy.retention.start(&spans, self.local.high_watermark, self.leader.now());
+        let leader = self.leader;
+        let retention = self.local.policy.retention;
+        let due = retention.start(&spans, self.local.high_watermark, leader.now(), &|end| leader.is_needed(end));
         let Some(due) = due.filter(|due| *due > start) else { return Ok(false) };
-        let reason = self.local.policy.retention.reason(&spans[0], self.leader.now());
+        let reason = retention.reason(&spans[0], self.leader.now());
         if self.leader.commit(RemoteLogChange::AdvanceStart(due)).await?.is_some_and(|log| log.start >= due) {
             self.leader.retention_applied(start..due, &reason);
         }
@@ -31,7 +33,10 @@ impl<L: Leader> Round<'_, L> {
         let retention = if is_tiered { self.local.policy.retention } else { Retention::default() };
         let (now, uncopied) = (self.leader.now(), self.local.uncopied.iter().map(|span| span.bytes).sum::<u64>());
         let mut total = self.log.bytes.saturating_add(uncopied);
-        let is_due = |span: &Span, start, total| span.end <= start || retention.is_due(span, total, now);
+        let leader = self.leader;
+        let is_due = |span: &Span, start, total| {
+            span.end <= start || retention.is_due(span, total, now, &|end| leader.is_needed(end))
+        };
         if !self.digest().await?.oldest.is_some_and(|oldest| is_due(&oldest, start, total)) {
             if start > self.log.start {
                 self.commit(RemoteLog { start, ..self.log.clone() }).await?;

@@ -41,6 +41,9 @@ pub trait Leader: Sync {
     /// or can never apply. Returns the remote log in that metadata.
     fn commit(&self, change: RemoteLogChange) -> impl Future<Output = Result<Option<RemoteLog>, CopyError>> + Send;
 
+    /// Whether records below `end` are still needed, although they exceed `retention.ms`. Asked only of such records.
+    fn is_needed(&self, end: Offset) -> bool;
+
     /// Reports that retention has removed `offsets` from a tiered log. `reason` names the setting that caused it.
     fn retention_applied(&self, offsets: Range<Offset>, reason: &str);
 

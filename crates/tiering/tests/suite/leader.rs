@@ -45,6 +45,7 @@ pub struct State {
     pub metadata_version: u64,
     pub now_ms: i64,
     pub retention_ms: Option<i64>,
+    pub first_needed: Option<Offset>,
     pub remote: Option<RemoteLog>,
     pub keeps_objects: bool,
     /// What retention has reported.
@@ -185,6 +186,10 @@ impl Leader for ListLeader {
             bytes: state.bytes,
             compacted_upto: state.compacted_upto,
         })
+    }
+
+    fn is_needed(&self, end: Offset) -> bool {
+        self.state.lock().first_needed.is_some_and(|first| first < end)
     }
 
     fn metadata_version(&self) -> u64 {

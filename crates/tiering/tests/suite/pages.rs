@@ -81,6 +81,20 @@ fn objects_outlive_their_last_use_by_the_delay_and_no_longer() {
 }
 
 #[test]
+fn expired_pieces_stay_while_they_are_needed() {
+    let leader = ListLeader::default();
+    let mut copier = leader.copier(1);
+    for end in 1..=PIECES {
+        leader.after(&mut copier, |state| state.end = end).unwrap();
+    }
+    leader.state.lock().retention_ms = Some(1);
+    for first in [0, 1, 70, 600, PIECES] {
+        leader.after(&mut copier, |state| state.first_needed = Some(first)).unwrap();
+        assert_eq!(leader.remote().start, first);
+    }
+}
+
+#[test]
 fn manifests_that_wait_for_their_deletion_do_not_all_list_each_other() {
     let leader = ListLeader::default();
     let mut copier = leader.copier(1);

@@ -123,7 +123,9 @@ fn a_later_start_of_a_share_group_needs_the_flag() {
 
 #[test]
 fn throttles_and_the_settings_that_a_link_copies_stay() {
-    let mut state = cluster(&topic("leader.replication.throttled.replicas: '0:1', segment.ms: 5, flush.ms: 6"));
+    let mut state = cluster(&topic(
+        "leader.replication.throttled.replicas: '0:1', restore.timestamp.ms: 4, segment.ms: 5, flush.ms: 6",
+    ));
     assert_eq!(
         printed(&topic(""), &state, true),
         "~ topic t: flush.ms 6 -> default\n~ topic t: segment.ms 5 -> default"

@@ -141,7 +141,7 @@ fn retain(rig: &mut Rig, promised: &mut Promised) -> Result<(), String> {
     // The flushed offset serves as the high watermark that limits retention.
     let flushed = rig.log.flushed_offset();
     promised.may_be_gone_below = promised.may_be_gone_below.max(flushed);
-    let deleted = rig.log.delete_old_segments(flushed, NOW);
+    let deleted = rig.log.delete_old_segments(flushed, NOW, &|_| false);
     rig.log.set_config(config());
     deleted.map_err(|error| error.to_string())?;
     promised.may_be_gone_below = rig.log.log_start_offset();

@@ -56,12 +56,12 @@ fn retention_makes_space_on_a_full_disk() {
     rig.log.set_config(rig.config.clone());
     let segments = rig.log.segment_count();
     let later = raftsman_types::WallTime(NOW.0 + 1_000_000);
-    let deleted = rig.log.delete_old_segments(end, later).expect("deleting needs no disk space");
+    let deleted = rig.log.delete_old_segments(end, later, &|_| false).expect("deleting needs no disk space");
     // The active segment has expired too, but is kept: deleting it would require creating a new one on a full disk.
     assert_eq!((deleted.segments, rig.log.segment_count()), (segments - 1, 1));
     assert!(rig.log.offline_error().is_none());
     rig.fs.set_capacity(None);
-    let deleted = rig.log.delete_old_segments(end, later).expect("there is room");
+    let deleted = rig.log.delete_old_segments(end, later, &|_| false).expect("there is room");
     assert_eq!((deleted.segments, rig.log.log_start_offset()), (1, end));
 }
 

@@ -352,7 +352,7 @@ fn retain(rig: &mut Rig, model: &mut Model, change: impl Fn(&mut LogConfig)) {
     let mut config = rig.config.clone();
     change(&mut config);
     rig.log.set_config(config);
-    rig.log.delete_old_segments(model.end, WallTime(model.now)).expect("deleted");
+    rig.log.delete_old_segments(model.end, WallTime(model.now), &|_| false).expect("deleted");
     rig.log.set_config(rig.config.clone());
     model.start = rig.log.log_start_offset();
     model.compacted = model.compacted.max(model.start);

@@ -93,7 +93,7 @@ fn a_lost_segment_does_not_hold_up_retention() {
     rig.fs.set_now(later);
     lose(&rig, 0);
     open_for_repair(&mut rig, PreviousShutdown::Clean, END).unwrap();
-    assert_eq!(rig.log.delete_old_segments(24, later).unwrap().segments, 2);
+    assert_eq!(rig.log.delete_old_segments(24, later, &|_| false).unwrap().segments, 2);
 }
 
 #[test]

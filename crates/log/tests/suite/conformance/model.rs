@@ -177,7 +177,7 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step, seed: i64) {
         }
         Step::Retention { bytes } => {
             rig.log.set_config(LogConfig { retention_bytes: *bytes, retention_ms: -1, ..rig.config.clone() });
-            rig.log.delete_old_segments(model.end, NOW).expect("deleted");
+            rig.log.delete_old_segments(model.end, NOW, &|_| false).expect("deleted");
             rig.log.set_config(rig.config.clone());
             model.start = rig.log.log_start_offset();
             model.batches.retain(|batch| batch.last_offset() >= rig.log.log_start_offset());

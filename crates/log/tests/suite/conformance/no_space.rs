@@ -133,7 +133,7 @@ fn changes() -> Vec<Change> {
         change("advance the start", plain, |rig| as_text(rig.log.advance_log_start_offset(19, NOW))),
         change("retention", aging, |rig| {
             let rolled = as_text(rig.log.roll_if_due(LATER));
-            as_text(rig.log.delete_old_segments(END - 2, LATER)).and(rolled)
+            as_text(rig.log.delete_old_segments(END - 2, LATER, &|_| false)).and(rolled)
         }),
         change(
             "lift the note",

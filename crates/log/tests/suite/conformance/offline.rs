@@ -23,7 +23,7 @@ fn every_call_gives_the_first_error() {
         log.reset_to(0).expect_err("offline").to_string(),
         log.assign_epoch_start(LeaderEpoch(1), 6).expect_err("offline").to_string(),
         log.advance_log_start_offset(2, NOW).expect_err("offline").to_string(),
-        log.delete_old_segments(6, NOW).expect_err("offline").to_string(),
+        log.delete_old_segments(6, NOW, &|_| false).expect_err("offline").to_string(),
         log.roll_if_due(NOW).expect_err("offline").to_string(),
         log.flush(NOW).expect_err("offline").to_string(),
         log.close(NOW).expect_err("offline").to_string(),

@@ -106,8 +106,8 @@ fn a_conversion_reports_its_progress() {
 fn messages_without_timestamps_expire_by_the_time_of_the_original_file() {
     let mut rig = old_log();
     rig.open_again(true, END);
-    assert_eq!(rig.log.delete_old_segments(8, WallTime(WRITTEN.0 + 1_000)).unwrap().segments, 0);
-    assert_eq!(rig.log.delete_old_segments(8, WallTime(WRITTEN.0 + 1_001)).unwrap().segments, 1);
+    assert_eq!(rig.log.delete_old_segments(8, WallTime(WRITTEN.0 + 1_000), &|_| false).unwrap().segments, 0);
+    assert_eq!(rig.log.delete_old_segments(8, WallTime(WRITTEN.0 + 1_001), &|_| false).unwrap().segments, 1);
 }
 
 #[test]

@@ -265,8 +265,8 @@ fn retention_does_not_judge_a_corrupt_segment_by_its_first_batches() {
     rig.config.retention_ms = 1000;
     open_for_repair(&mut rig, PreviousShutdown::Clean, END).unwrap();
     rig.fs.set_modified(&Path::new(DIRECTORY).join(name(0)), now).unwrap();
-    assert_eq!(rig.log.delete_old_segments(END, now).unwrap().segments, 0);
-    assert!(rig.log.delete_old_segments(END, WallTime(now.0 + 2000)).unwrap().segments > 0);
+    assert_eq!(rig.log.delete_old_segments(END, now, &|_| false).unwrap().segments, 0);
+    assert!(rig.log.delete_old_segments(END, WallTime(now.0 + 2000), &|_| false).unwrap().segments > 0);
 }
 
 #[test]

@@ -20,7 +20,7 @@ fn many_segments_are_deleted_a_few_at_a_time() {
         rig.append_batches(1, 2);
     }
     let (end, steps_left) = (rig.log.log_end_offset(), |rig: &Rig| rig.file_names(".log").len() / SEGMENTS_PER_STEP);
-    let deleted = rig.log.delete_old_segments(end, WallTime(i64::MAX)).expect("deleted");
+    let deleted = rig.log.delete_old_segments(end, WallTime(i64::MAX), &|_| false).expect("deleted");
     assert_eq!((deleted.segments, steps_left(&rig)), (SEGMENTS_PER_STEP, 4));
 
     rig.log.advance_log_start_offset(end - 2, NOW).expect("advanced");
@@ -34,13 +34,23 @@ fn many_segments_are_deleted_a_few_at_a_time() {
 }
 
 #[test]
+fn needed_segments_outlive_their_age_but_not_the_size_limit() {
+    for (retention_bytes, expected) in [(-1, 1..=20), (0, 40..=40)] {
+        let mut rig =
+            ten_batches_a_second_apart(LogConfig { retention_ms: 5_000, retention_bytes, ..small_segments() });
+        rig.log.delete_old_segments(40, WallTime(NOW.0 + 1_000_000), &|end| end > 20).expect("deleted");
+        assert!(expected.contains(&rig.log.log_start_offset()), "{}", rig.log.log_start_offset());
+    }
+}
+
+#[test]
 fn segments_are_deleted_by_the_age_of_their_newest_record() {
     let config = LogConfig { retention_ms: 5_000, ..small_segments() };
     let mut rig = ten_batches_a_second_apart(config);
     let count = rig.log.segment_count();
-    let nothing = rig.log.delete_old_segments(40, WallTime(NOW.0 + 5_000)).expect("looked");
+    let nothing = rig.log.delete_old_segments(40, WallTime(NOW.0 + 5_000), &|_| false).expect("looked");
     assert_eq!(nothing, DeletedSegments::default());
-    rig.log.delete_old_segments(40, WallTime(NOW.0 + 15_500)).expect("deleted");
+    rig.log.delete_old_segments(40, WallTime(NOW.0 + 15_500), &|_| false).expect("deleted");
     assert!(rig.log.segment_count() < count);
     // Retention has kept the records that are younger than `retention.ms`.
     let start = rig.log.log_start_offset();
@@ -60,7 +70,7 @@ fn a_future_timestamp_that_holds_up_retention_is_reported_until_it_is_deleted() 
     assert_eq!(rig.log.retention_hold(NOW).expect("readable"), None, "nothing has expired yet");
     let later = WallTime(NOW.0 + 60_000);
     let end = rig.log.log_end_offset();
-    assert_eq!(rig.log.delete_old_segments(end, later).expect("looked"), DeletedSegments::default());
+    assert_eq!(rig.log.delete_old_segments(end, later, &|_| false).expect("looked"), DeletedSegments::default());
     let hold = rig.log.retention_hold(later).expect("readable").expect("a hold");
     assert_eq!((hold.start, hold.end, hold.ahead_ms / 1_000), (0, end - 2, 540));
     rig.log.advance_log_start_offset(hold.end, later).expect("advanced");
@@ -103,7 +113,7 @@ fn the_active_segment_is_rolled_before_it_is_deleted() {
     let config = LogConfig { retention_ms: 5_000, ..small_segments() };
     let mut rig = ten_batches_a_second_apart(config);
     let bytes = rig.log.size_in_bytes();
-    let deleted = rig.log.delete_old_segments(40, WallTime(NOW.0 + 1_000_000)).expect("deleted");
+    let deleted = rig.log.delete_old_segments(40, WallTime(NOW.0 + 1_000_000), &|_| false).expect("deleted");
     assert_eq!(deleted.bytes, bytes);
     assert_eq!((rig.log.log_start_offset(), rig.log.log_end_offset()), (40, 40));
     rig.append_batches(1, 1);
@@ -116,7 +126,7 @@ fn the_active_segment_is_rolled_before_it_is_deleted() {
 fn retention_keeps_everything_above_the_high_watermark() {
     let config = LogConfig { retention_ms: 0, retention_bytes: 0, ..small_segments() };
     let mut rig = ten_batches_a_second_apart(config);
-    rig.log.delete_old_segments(15, WallTime(NOW.0 + 1_000_000)).expect("deleted");
+    rig.log.delete_old_segments(15, WallTime(NOW.0 + 1_000_000), &|_| false).expect("deleted");
     let start = rig.log.log_start_offset();
     assert!(start > 0 && start <= 15, "{start}");
 }
@@ -125,7 +135,7 @@ fn retention_keeps_everything_above_the_high_watermark() {
 fn segments_are_deleted_by_size_but_retention_bytes_are_kept() {
     let config = LogConfig { retention_ms: -1, retention_bytes: 1_000, ..small_segments() };
     let mut rig = ten_batches_a_second_apart(config);
-    rig.log.delete_old_segments(40, NOW).expect("deleted");
+    rig.log.delete_old_segments(40, NOW, &|_| false).expect("deleted");
     assert!((1_000..1_000 + 600).contains(&rig.log.size_in_bytes()), "{}", rig.log.size_in_bytes());
     // No files of deleted segments remain: there is at most one file of each kind per segment.
     let segments = rig.log.segment_count();
@@ -138,7 +148,7 @@ fn segments_are_deleted_by_size_but_retention_bytes_are_kept() {
 fn retention_without_limits_keeps_everything() {
     let config = LogConfig { retention_ms: -1, retention_bytes: -1, ..small_segments() };
     let mut rig = ten_batches_a_second_apart(config);
-    let deleted = rig.log.delete_old_segments(40, WallTime(i64::MAX)).expect("looked");
+    let deleted = rig.log.delete_old_segments(40, WallTime(i64::MAX), &|_| false).expect("looked");
     assert_eq!(deleted.segments, 0);
 }
 
@@ -148,8 +158,8 @@ fn records_without_timestamps_have_the_age_of_their_file() {
     let mut rig = Rig::new(config);
     rig.fs.set_now(NOW);
     rig.append(batch_at(1, 0, -1), 0);
-    assert_eq!(rig.log.delete_old_segments(1, WallTime(NOW.0 + 5_000)).expect("looked").segments, 0);
-    assert_eq!(rig.log.delete_old_segments(1, WallTime(NOW.0 + 5_001)).expect("deleted").segments, 1);
+    assert_eq!(rig.log.delete_old_segments(1, WallTime(NOW.0 + 5_000), &|_| false).expect("looked").segments, 0);
+    assert_eq!(rig.log.delete_old_segments(1, WallTime(NOW.0 + 5_001), &|_| false).expect("deleted").segments, 1);
 }
 
 #[test]
@@ -194,7 +204,7 @@ fn a_retention_of_zero_bytes_includes_the_active_segment() {
             ..small_segments()
         });
         assert_eq!(rig.log.roll_if_due(NOW).expect("checked"), is_tiered, "only closed segments are copied");
-        rig.log.delete_old_segments(40, NOW).expect("deleted");
+        rig.log.delete_old_segments(40, NOW, &|_| false).expect("deleted");
         assert_eq!((rig.log.log_start_offset(), rig.log.size_in_bytes()), (40, 0));
     }
 }

@@ -307,6 +307,10 @@ impl Leader for CopyingLeader {
         self.partition.commit_remote(&self.remote, self.epoch, change).await.ok_or(CopyError::Superseded)
     }
 
+    fn is_needed(&self, end: Offset) -> bool {
+        self.partition.is_needed(end)
+    }
+
     fn retention_applied(&self, offsets: Range<Offset>, reason: &str) {
         let partition = self.partition.name();
         tracing::info!(%partition, "retention deleted offsets {offsets:?} from the tiered log because of {reason}");

@@ -259,7 +259,7 @@ impl Partition {
     fn tier(&mut self) {
         let log = &mut self.replicas[self.leader].rig.log;
         self.tiered.extend(read_committed(log, log.log_start_offset()));
-        if log.delete_old_segments(log.last_stable_offset(), NOW).unwrap().segments > 0 {
+        if log.delete_old_segments(log.last_stable_offset(), NOW, &|_| false).unwrap().segments > 0 {
             self.met.insert(Feature::Tiering);
         }
         self.replicate();
