@@ -1,6 +1,9 @@
 //! Cluster links, tiered storage and backups.
 
-use raftsman_client::{OffsetAt, SharePosition};
+use raftsman_client::{Lane, OffsetAt, SharePosition};
+use raftsman_protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use raftsman_testkit::{Tools, WAIT_TIMEOUT, wait_until};
 
 use super::rig::{Rig, values};
@@ -29,16 +32,43 @@ fn write_and_consume(side: &Side) {
     assert_eq!(share(side, "workers", 2), [2, 3]);
 }
 
+/// Commits an offset with the current leader epoch, as a consumer does.
+fn commit_with_epoch(side: &Side, group: &str, offset: i64) {
+    let committed_leader_epoch = Tools::at(&side.0).describe("jobs").unwrap()[0].leader_epoch;
+    let partition =
+        OffsetCommitRequestPartition { committed_offset: offset, committed_leader_epoch, ..Default::default() };
+    let topic = OffsetCommitRequestTopic { name: "jobs".into(), partitions: vec![partition], ..Default::default() };
+    let request = OffsetCommitRequest { group_id: group.to_owned().into(), topics: vec![topic], ..Default::default() };
+    let response = side.call(async |client| {
+        let coordinator = client.group_coordinator(group).await?;
+        client.connection(coordinator, Lane::Ordinary).await?.request(&request, 8).await
+    });
+    assert_eq!(response.unwrap().topics[0].partitions[0].error_code, 0);
+}
+
+/// Writes two records that will be lost. One consumer group stays before them, and the other one processes them.
+fn write_and_commit(side: &Side) {
+    commit_with_epoch(side, "behind", 1);
+    write_and_consume(side);
+    commit_with_epoch(side, "beyond", 4);
+}
+
+fn committed(side: &Side) -> [i64; 2] {
+    let of = |group| side.call(async |client| client.committed_offsets(group).await).unwrap()[&at("jobs", 0)].offset;
+    ["behind", "beyond"].map(of)
+}
+
 #[test]
 fn a_link_copies_no_progress_in_records_that_the_source_has_lost() {
     let mut source = Rig::start(&[]);
     source.create_replicated("jobs", &[]);
     start_reading(&source.side);
-    source.lose("jobs", write_and_consume);
+    source.lose("jobs", write_and_commit);
     source.side.write("jobs", "c d e");
     let (_destination, new) = start(&options(1, &[]));
     new.follow(&source.side, "--topics jobs");
     new.promote("");
+    assert_eq!(committed(&new), [1, 2]);
     assert_eq!(share(&new, "workers", 3), [2, 3, 4]);
 }
 
@@ -80,7 +110,7 @@ fn a_backup_drops_lost_records_and_a_restore_drops_the_progress_in_them() {
     start_reading(&rig.side);
     let mut log_epoch = None;
     rig.lose("jobs", |side| {
-        write_and_consume(side);
+        write_and_commit(side);
         wait_for_backup(&["--from", &url], &[("jobs", 4)]);
         log_epoch = Tools::at(&side.0).describe("jobs").unwrap().first().map(|partition| partition.leader_epoch);
     });
@@ -98,6 +128,7 @@ fn a_backup_drops_lost_records_and_a_restore_drops_the_progress_in_them() {
     let (_cluster, new) = start(&options(1, &bucket_settings(&url)));
     new.run(&format!("restore --from {url}"));
     assert_eq!(new.read("jobs"), "0:a 1:b 2:c 3:d 4:e");
+    assert_eq!(committed(&new), [1, 2]);
     assert_eq!(share(&new, "workers", 3), [2, 3, 4]);
 }
 

@@ -264,7 +264,7 @@ impl OffsetCopier {
     ) -> Result<OutgoingGroup, SourceError> {
         let has_group_moved = last.standings.values().any(|it| *it == Standing::Moved);
         let mut source = BTreeMap::new();
-        for SourceOffset { topic, partition, progress, metadata } in offsets {
+        for SourceOffset { topic, partition, progress, metadata, .. } in offsets {
             let report = reports_of(status, &topic)
                 .and_then(|reports| reports.get(partition as usize))
                 .filter(|it| it.is_verified);

@@ -1,5 +1,6 @@
 //! Reads the groups' offsets from the backup's coordinator topics, and commits them in the cluster.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
@@ -38,11 +39,16 @@ struct Progress {
     offset: Offset,
     /// The records after `offset` that a share group has finished.
     finished: Vec<FinishedRange>,
-    /// Identifies the log that a share group's offsets refer to.
+    /// Identifies the log that the offsets refer to.
     history: EpochHistory,
 }
 
 impl Progress {
+    fn of_consumer_group(committed: &OffsetCommitValue) -> Progress {
+        let history = EpochHistory::of_epoch(LeaderEpoch(committed.leader_epoch));
+        Progress { offset: committed.offset, finished: Vec::new(), history }
+    }
+
     fn of_share_group(stored: &Stored) -> Progress {
         let ranges = stored.finished_ranges().into_iter();
         let finished = ranges.map(|range| FinishedRange { first_offset: range.start, last_offset: range.end - 1 });
@@ -59,16 +65,20 @@ impl Progress {
     }
 
     /// Drops the group's progress in records that the log had lost before the backup. The restored records keep their
-    /// leader epochs, and `epoch` is higher than all of those epochs.
+    /// leader epochs, and `epoch` is higher than all of those epochs. `known` caches the lookups, which groups share.
     async fn truncate_to_log(
         &mut self,
         client: &Client,
         at: &TopicPartition,
         epoch: LeaderEpoch,
+        known: &mut BTreeMap<(TopicPartition, LeaderEpoch), Option<(LeaderEpoch, Offset)>>,
     ) -> Result<(), ClientError> {
         let mut comparison = self.history.compare(epoch);
         while let Some(epoch) = comparison.next_epoch() {
-            comparison.observe(client.epoch_end(at, epoch).await?);
+            comparison.observe(match known.entry((at.clone(), epoch)) {
+                Entry::Occupied(entry) => *entry.get(),
+                Entry::Vacant(entry) => *entry.insert(client.epoch_end(at, epoch).await?),
+            });
         }
         self.truncate(comparison.common_end().unwrap_or(Offset::MAX));
         self.history = EpochHistory::of_epoch(epoch);
@@ -134,10 +144,12 @@ async fn offsets_in_backup(
     for (at, end) in restore.client.list_offsets(partitions, OffsetAt::Latest).await {
         ends.extend(end?.map(|end| (at, end)));
     }
+    let mut epoch_ends = BTreeMap::new();
     for (at, progress) in groups.values_mut().flatten() {
         if let Some(end) = ends.get(at) {
             progress.truncate(end.offset);
-            progress.truncate_to_log(&restore.client, at, LeaderEpoch(end.leader_epoch.unwrap_or(-1))).await?;
+            let epoch = LeaderEpoch(end.leader_epoch.unwrap_or(-1));
+            progress.truncate_to_log(&restore.client, at, epoch, &mut epoch_ends).await?;
         }
     }
     Ok(groups)
@@ -156,8 +168,7 @@ async fn replay_backup(
             Kind::Consumer => {
                 let change = committed_offset(&restore.backup.image, record).map_err(|error| error.to_string())?;
                 match change.filter(|((_, id, _), _)| plans.contains_key(id)) {
-                    Some((position, Some(offset))) => positions
-                        .insert(position, Progress { offset, finished: Vec::new(), history: EpochHistory::default() }),
+                    Some((position, Some(progress))) => positions.insert(position, progress),
                     Some((position, None)) => positions.remove(&position),
                     None => None,
                 };
@@ -188,7 +199,7 @@ async fn replay_backup(
 }
 
 /// What a record changes: nothing, or an offset, which it may remove.
-type Change = Result<Option<(Position, Option<Offset>)>, DecodeError>;
+type Change = Result<Option<(Position, Option<Progress>)>, DecodeError>;
 
 fn committed_offset(image: &MetadataImage, record: Record) -> Change {
     let mut key = Reader::new(record.key.unwrap_or_default());
@@ -198,7 +209,7 @@ fn committed_offset(image: &MetadataImage, record: Record) -> Change {
     let value = record.value.map(versioned::<OffsetCommitValue>).transpose()?;
     // An offset with another id is that of an earlier topic of the same name.
     let value = value.filter(|value| value.topic_id.is_zero() || value.topic_id == topic_id.0);
-    Ok(Some(((key.group.to_string(), topic_id, key.partition), value.map(|value| value.offset))))
+    Ok(Some(((key.group.to_string(), topic_id, key.partition), value.as_ref().map(Progress::of_consumer_group))))
 }
 
 fn versioned<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {

@@ -98,20 +98,36 @@ impl Client {
         at: &TopicPartition,
         epoch: LeaderEpoch,
     ) -> Result<Option<(LeaderEpoch, i64)>, ClientError> {
-        let partition =
-            OffsetForLeaderPartition { partition: at.partition, leader_epoch: epoch.0, ..Default::default() };
-        let topics = vec![OffsetForLeaderTopic { topic: Str::from(at.topic.clone()), partitions: vec![partition] }];
-        let request = &OffsetForLeaderEpochRequest { replica_id: -1, topics };
-        let ask = |connection: Arc<Connection>, _| async move {
-            let response = connection.request(request, EPOCH_END_VERSION).await?;
-            let results = response.topics.into_iter().flat_map(|topic| topic.partitions).map(|found| {
-                let end = (found.end_offset >= 0).then_some((LeaderEpoch(found.leader_epoch), found.end_offset));
-                (at.clone(), check(found.error_code, None, || format!("leader epochs of {at}")).map(|()| end))
-            });
-            Ok(results.collect())
-        };
-        let result = self.send_to_leaders([at.clone()], ask).await.remove(at);
+        let result = self.epoch_ends(&[(at.clone(), epoch)].into()).await.remove(at);
         result.unwrap_or_else(|| Err(self.empty_response("OffsetForLeaderEpoch")))
+    }
+
+    /// Like [`epoch_end`](Self::epoch_end), with one request to each leader.
+    pub async fn epoch_ends(
+        &self,
+        epochs: &BTreeMap<TopicPartition, LeaderEpoch>,
+    ) -> ByPartition<Option<(LeaderEpoch, i64)>> {
+        let ask = |connection: Arc<Connection>, partitions: Vec<TopicPartition>| async move {
+            let topics = by_topic(&partitions).into_iter().map(|(topic, indexes)| {
+                let partitions = indexes.into_iter().map(|partition| {
+                    let leader_epoch = epochs[&TopicPartition { topic: topic.clone(), partition }].0;
+                    OffsetForLeaderPartition { partition, leader_epoch, ..Default::default() }
+                });
+                OffsetForLeaderTopic { topic: Str::from(topic.clone()), partitions: partitions.collect() }
+            });
+            let request = OffsetForLeaderEpochRequest { replica_id: -1, topics: topics.collect() };
+            let mut results = ByPartition::new();
+            for topic in connection.request(&request, EPOCH_END_VERSION).await?.topics {
+                for found in &topic.partitions {
+                    let at = at(&topic.topic, found.partition);
+                    let end = (found.end_offset >= 0).then_some((LeaderEpoch(found.leader_epoch), found.end_offset));
+                    let result = check(found.error_code, None, || format!("leader epochs of {at}")).map(|()| end);
+                    results.insert(at, result);
+                }
+            }
+            Ok(results)
+        };
+        self.send_to_leaders(Vec::from_iter(epochs.keys().cloned()), ask).await
     }
 
     /// The first offset of the oldest open transaction in each of these partitions that has one before its end in `ends`.

@@ -7,7 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_links::LinkNote;
 use raftsman_protocol::messages::list_groups::{ListGroupsRequest, ListedGroup};
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequest;
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, LeaderEpoch};
 
 use super::Source;
 use crate::error::SourceError;
@@ -34,9 +34,11 @@ pub(crate) struct SourceGroup {
 pub(crate) struct SourceOffset {
     pub topic: Str,
     pub partition: i32,
-    /// `None` while a transaction is committing another offset.
+    /// `None` while a transaction is committing another offset, or while the offset cannot be compared with the log.
     pub progress: Option<GroupProgress>,
     pub metadata: Option<Str>,
+    /// The leader epoch of the last record that a consumer group has processed, if the group has committed it.
+    pub leader_epoch: Option<LeaderEpoch>,
 }
 
 impl Source {
@@ -61,6 +63,7 @@ impl Source {
                 }
             }
         }
+        self.truncate_to_logs(&mut groups).await?;
         for group in groups.iter().filter(|group| group.redelivered > 0 && !group.has_members) {
             let message = format!(
                 "The share group will receive {} acknowledged records again, because only its start offsets can be \
@@ -137,6 +140,7 @@ async fn committed_offsets(
                 partition: partition.partition_index,
                 progress,
                 metadata,
+                leader_epoch: Some(LeaderEpoch(partition.committed_leader_epoch)).filter(|epoch| epoch.0 >= 0),
             });
         }
     }

@@ -3,6 +3,7 @@
 mod group_settings;
 mod groups;
 mod logs;
+mod lost_records;
 mod properties;
 mod redrive_groups;
 mod share_groups;

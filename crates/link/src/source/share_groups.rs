@@ -37,7 +37,13 @@ impl Source {
         if stored.values().all(|it| it.finished_bounds.is_some()) {
             let offsets = stored.into_iter().map(|(at, it)| {
                 let progress = Some(GroupProgress { offset: it.start_offset, finished_bounds: it.finished_bounds });
-                SourceOffset { topic: at.topic.into(), partition: at.partition, progress, metadata: None }
+                SourceOffset {
+                    topic: at.topic.into(),
+                    partition: at.partition,
+                    progress,
+                    metadata: None,
+                    leader_epoch: None,
+                }
             });
             return Ok(offsets.collect());
         }
@@ -60,7 +66,13 @@ impl Source {
                 redelivered += (end - start - lag).max(0);
             }
             let (topic, partition) = (at.topic.into(), at.partition);
-            offsets.push(SourceOffset { topic, partition, progress: Some(GroupProgress::at(start)), metadata: None });
+            offsets.push(SourceOffset {
+                topic,
+                partition,
+                progress: Some(GroupProgress::at(start)),
+                metadata: None,
+                leader_epoch: None,
+            });
         }
         source.redelivered = redelivered;
         Ok(offsets)
