@@ -1,9 +1,10 @@
-//! Tests that retention frees a full disk quickly, and does no harm there.
+//! Tests that retention frees a full disk quickly, and that neither it nor DeleteRecords does harm there.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_env::time::{Instant, timeout_at};
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
 use raftsman_metadata::ConfigResource;
@@ -142,4 +143,44 @@ fn a_full_follower_deletes_no_key_of_a_compacted_topic_that_its_leader_keeps() {
             cluster.manager(2).partition(AT).unwrap().directory().check_space();
         }
     }
+}
+
+/// Random histories in which the leader's or the follower's disk is nearly or completely full during DeleteRecords.
+#[test]
+fn an_acknowledged_deletion_survives_a_crash_of_a_full_replica() {
+    let mut outcomes = [0; 2];
+    for seed in 0..24 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let (mut cluster, disk) = start(2, |_| {});
+        configure_topic(&cluster, &[("internal.segment.bytes", ["2000", "100000"][random.random_range(..2usize)])]);
+        let leader = random.random_range(1..=2);
+        cluster.controller.elect(leader, &[1, 2]);
+        for _ in 0..10 {
+            cluster.produce(leader, Acks::All, &[&"x".repeat(500)]).unwrap();
+        }
+        let space = disk.space(&cluster.path(2)).unwrap();
+        disk.set_capacity(Some(space.total - space.free + [0, 30, 100, 4_000][random.random_range(..4usize)]));
+        cluster.manager(2).partition(AT).unwrap().directory().check_space();
+        if leader == 1 && random.random() {
+            // A full follower stops replicating when it gets a record.
+            cluster.produce(1, Acks::Leader, &["y"]).unwrap();
+        }
+        let before = random.random_range(1..=10);
+        let deleted = cluster.manager(leader).delete_records(AT, before).unwrap();
+        let deadline = Instant::now() + Duration::from_millis(700);
+        let response = cluster.manager(leader).await_deletion(AT, deleted, deadline);
+        let is_acknowledged =
+            cluster.block_on(leader, async { matches!(timeout_at(deadline, response).await, Ok(Ok(_))) });
+        outcomes[usize::from(is_acknowledged)] += 1;
+        cluster.kill(2);
+        cluster.kill(1);
+        if random.random() {
+            disk.crash();
+        }
+        disk.set_capacity(Some(CAPACITY));
+        cluster.boot(2);
+        let start = cluster.state(2).log_start_offset;
+        assert!(!is_acknowledged || start >= before, "seed {seed}: the log starts at {start}, before {before}");
+    }
+    assert!(outcomes.iter().all(|count| *count > 0), "{outcomes:?} deletions failed and succeeded");
 }
