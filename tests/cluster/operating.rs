@@ -89,16 +89,16 @@ fn a_stopped_group_has_lag_in_a_partition_without_an_offset() {
     cluster.node(1).set("health.listener", &metrics.to_string());
     cluster.start_nodes();
     let tools = cluster.tools();
-    tools.create_topic("orders", 1, 1);
-    let script = r#"echo a | "$0" produce orders; "$0" consume orders -g billing -n 1
-        "$0" kafka-topics --alter --topic orders --partitions 2; seq 5 | "$0" produce orders -p 1"#;
+    tools.create_topic("orders", 2, 1);
+    let script = r#"echo a | "$0" produce orders -p 0; "$0" consume orders -g billing -n 1
+        seq 5 | "$0" produce orders -p 1"#;
     let mut shell = Command::new("sh");
     shell.args(["-ec", script]).arg(raftsman_binary()).env("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers());
     let output = shell.output().expect("a shell can be started");
     assert!(output.status.success(), "{output:?}");
     let listed = tools.run("groups", &["list", "--json"]).expect("the groups are listed");
     assert!(listed.contains(r#""lag":null,"max_lag":5,"min_lag":0"#), "{listed}");
-    wait_until("the lag in the new partition", WAIT_TIMEOUT, || {
+    wait_until("the lag in the second partition", WAIT_TIMEOUT, || {
         let page = http::get(metrics, "/metrics");
         let has = |sample: &str| {
             page.contains(&sample.replace("{}", r#"{consumergroup="billing",topic="orders",partition="1"}"#))

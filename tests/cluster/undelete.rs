@@ -1,5 +1,6 @@
 //! `raftsman topics undelete`, with brokers that are killed, down, or have lost the files.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -110,6 +111,36 @@ fn a_topic_comes_back_after_kills_beside_a_new_one_of_its_name() {
     let id = listed.lines().last().and_then(|row| row.split_whitespace().nth(1)).expect("the row has an id");
     assert!(described.contains(id) && described.contains("retention.ms=123456789"), "{described}");
     assert!(deleted(&tools).contains("no deleted topic"));
+}
+
+#[test]
+fn groups_and_queues_get_their_offsets_back() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let tools = cluster.tools();
+    let at = |topic: &str| TopicPartition { topic: topic.into(), partition: 0 };
+    let committed = || {
+        let offsets = tools.ask(async |client| client.committed_offsets("readers").await).expect("the offsets");
+        Vec::from_iter(offsets.into_iter().map(|(at, committed)| (at, committed.offset)))
+    };
+    let shared = || tools.ask(async |client| client.share_offsets("workers").await).expect("the share offsets");
+    tools.create_topic("orders", 1, 1);
+    write(&tools, "orders", 0..100, 10);
+    let stored = tools.ask(async |client| {
+        client.alter_offsets("readers", &BTreeMap::from([(at("orders"), 40)])).await?;
+        client.alter_share_offsets("workers", &BTreeMap::from([(at("orders"), 60)])).await
+    });
+    stored.expect("the offsets are stored");
+    delete(&mut cluster, "orders", &[1]);
+    assert_eq!(committed(), []);
+    assert!(shared().is_empty());
+    tools.create_topic("orders", 1, 1);
+    assert_eq!(committed(), [(at("orders"), 0)]);
+
+    cluster.kill_all_at_once();
+    cluster.start_nodes();
+    tools.run("topics", &["undelete", "orders", "--as", "old"]).expect("the topic comes back");
+    assert_eq!(committed(), [(at("old"), 40), (at("orders"), 0)]);
+    assert_eq!(Vec::from_iter(shared().into_iter().map(|(at, offset)| (at, offset.start))), [(at("old"), Some(60))]);
 }
 
 /// Writes one record in a transaction, and calls `meanwhile` before the transaction ends.

@@ -26,7 +26,7 @@ pub struct Operator {
     pub topics: BTreeMap<Topic, Vec<Model>>,
     pub offsets: CommittedOffsets,
     /// In the order of their deletion.
-    deleted: Vec<(TopicId, Vec<Model>)>,
+    deleted: Vec<(TopicId, Vec<Model>, CommittedOffsets)>,
     /// By producer.
     pub transactions: BTreeMap<usize, OpenTransaction>,
     /// The log ends of the topic that was last restored as a copy.
@@ -83,12 +83,12 @@ impl Operator {
             Action::Delete(topic) => {
                 let id = self.requests.retry(what, async |client| describe(client, topic).await).id;
                 self.requests.tools.delete_topic(topic);
-                self.deleted.extend(self.topics.remove(topic).map(|models| (id, models)));
-                self.offsets.allow_older(topic);
+                let offsets = self.offsets.delete(topic);
+                self.deleted.extend(self.topics.remove(topic).map(|models| (id, models, offsets)));
                 self.coverage.end_topic(topic);
             }
             Action::Undelete { topic, later_deletions } => {
-                let (id, models) = self.deleted.remove(self.deleted.len() - 1 - later_deletions);
+                let (id, models, offsets) = self.deleted.remove(self.deleted.len() - 1 - later_deletions);
                 self.requests.retry(what, async |client| {
                     if describe(client, topic).await.is_err() {
                         self.requests.tools.run("topics", &["undelete", topic, "--topic-id", &id.to_string()])?;
@@ -96,6 +96,7 @@ impl Operator {
                     Ok(())
                 });
                 self.topics.insert(topic, models);
+                self.offsets.undelete(offsets);
             }
             Action::Reassign { topic, ref replicas } => self.reassign(topic, replicas),
             Action::MoveDisk { topic, disk } => self.requests.retry(what, async |client| {
@@ -176,7 +177,7 @@ impl Operator {
 
     pub fn end_transaction(&mut self, producer: usize, outcome: Outcome) {
         let Some(transaction) = self.transactions.remove(&producer) else { return };
-        for model in self.topics.values_mut().chain(self.deleted.iter_mut().map(|(_, models)| models)).flatten() {
+        for model in self.topics.values_mut().chain(self.deleted.iter_mut().map(|(_, models, _)| models)).flatten() {
             model.end_transaction(transaction.id, outcome);
         }
         transaction.end(outcome);

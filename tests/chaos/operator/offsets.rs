@@ -26,7 +26,18 @@ impl CommittedOffsets {
         self.0.extend(offsets.into_iter().map(|(at, offset)| (at, Expected::Exactly(offset))));
     }
 
-    /// Allows a topic's offsets to be older or missing, as after its deletion or a restore.
+    /// Returns the offsets of a topic that is being deleted. A new topic of its name starts at 0.
+    pub fn delete(&mut self, topic: &str) -> CommittedOffsets {
+        let deleted = BTreeMap::from_iter(self.0.extract_if(.., |at, _| *at.topic == *topic));
+        self.0.extend(deleted.keys().map(|at| (at.clone(), Expected::AtMost(0))));
+        CommittedOffsets(deleted)
+    }
+
+    pub fn undelete(&mut self, deleted: CommittedOffsets) {
+        self.0.extend(deleted.0);
+    }
+
+    /// Allows a topic's offsets to be older or missing, as after a restore.
     pub fn allow_older(&mut self, topic: &str) {
         for (_, expected) in self.0.iter_mut().filter(|(at, _)| *at.topic == *topic) {
             let (Expected::Exactly(offset) | Expected::AtMost(offset)) = *expected;

@@ -29,6 +29,7 @@ mod share_state;
 mod tests;
 mod timer;
 mod transactions;
+mod unknown_partitions;
 mod verification;
 
 use raftsman_coordinator::groups::Groups;

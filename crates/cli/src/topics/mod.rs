@@ -192,6 +192,6 @@ async fn undelete(client: &Client, topic: &DeletedTopic, name: &str, format: For
         format.done("Undeleted", "topic", name);
         return Ok(());
     }
-    say!("Topic {name} is back, with {} partitions. Its consumer groups have no committed offsets.", topic.partitions);
+    say!("Topic {name} is back, with {} partitions.", topic.partitions);
     Ok(())
 }

@@ -20,7 +20,7 @@ use raftsman_protocol::messages::consumer_group_records::{
 };
 use raftsman_protocol::messages::group_metadata_record::{GroupMetadataKey, GroupMetadataValue};
 use raftsman_protocol::messages::legacy_offset_commit_record::LegacyOffsetCommitValue;
-use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
+use raftsman_protocol::messages::offset_commit_record::{HiddenOffsetKey, OffsetCommitKey, OffsetCommitValue};
 use raftsman_protocol::messages::quorum_control_records::{
     KRaftVersionRecord, LeaderChangeMessage, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord,
 };
@@ -99,6 +99,7 @@ pub static CONSUMER_OFFSETS: &[RecordType] = &[
     record::<StreamsGroupTargetAssignmentMemberKey, StreamsGroupTargetAssignmentMemberValue>(21),
     record::<StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue>(22),
     record::<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(23),
+    record::<HiddenOffsetKey, OffsetCommitValue>(10_000),
 ];
 
 /// `__transaction_state`.

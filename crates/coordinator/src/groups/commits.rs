@@ -21,7 +21,7 @@ use super::offsets::{Keep, Outcome, decide_commit, pending_offsets_of, rejected_
 use super::serve::{has_epochs, has_stored_records};
 use super::streams::streams_group;
 use super::{EventContext, Groups, Reply, State};
-use crate::runtime::{Origin, TransactionalProducer, may_write_tags};
+use crate::runtime::{Origin, TransactionalProducer};
 
 /// The first version of OffsetCommit that returns GROUP_ID_NOT_FOUND for an unknown group (KIP-848).
 const GROUP_ID_NOT_FOUND_FROM: i16 = 9;
@@ -110,10 +110,8 @@ impl Groups {
         let epoch = request.generation_id_or_member_epoch;
         let instance_id = request.group_instance_id.as_ref();
         let committer = Committer { member_id, epoch, instance_id, is_transactional, version };
-        let config = ctx.config;
-        let now = ctx.now.wall;
         let decide = |check: &dyn Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>| {
-            decide_commit(config, now, request, may_write_tags(&self.image), check)
+            decide_commit(ctx.config, ctx.now.wall, request, &self.image, check)
         };
         let stored =
             |topic: &OffsetCommitRequestTopic, partition| stored_offset(ctx.state, &request.group_id, topic, partition);
@@ -165,7 +163,11 @@ impl Groups {
                 Ok(Keep::Offset)
             }));
         }
-        Ok(decide(&|_, _| Ok(Keep::Offset)))
+        let classic = self.classic.get(&request.group_id);
+        Ok(decide(&|topic, partition| match classic {
+            Some(group) if group.is_outdated(&topic.name) => outdated(topic, partition, ErrorCode::IllegalGeneration),
+            _ => Ok(Keep::Offset),
+        }))
     }
 }
 

@@ -1,7 +1,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, TopicImage};
 use raftsman_protocol::Str;
 use raftsman_types::TopicId;
 
@@ -18,9 +18,9 @@ const MAX_RECENT: usize = 1_000;
 /// The backoff before a rejected write is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Cleans up after a topic deletion: deletes the topic's committed offsets, and marks the streams tasks that read the
-/// topic as `OUTDATED`, so that they restart. The cleanup records of all groups are appended in one write. If the log
-/// rejects that write, each group is retried separately.
+/// Cleans up after a topic deletion: deletes the topic's offsets unless they are hidden instead, and marks the streams
+/// tasks that read the topic as `OUTDATED`, so that they restart. The cleanup records of all groups are appended in one
+/// write. If the log rejects that write, each group is retried separately.
 #[derive(Debug, Default)]
 pub(super) struct DeletedTopics {
     /// The most recently deleted topics, oldest first. They are kept because the metadata no longer has their names.
@@ -37,19 +37,25 @@ impl DeletedTopics {
         self.writing.clear();
     }
 
-    pub fn note(&mut self, ctx: &mut EventContext<'_>, topics: &[DeletedTopic]) {
+    pub fn note(&mut self, ctx: &mut EventContext<'_>, image: &MetadataImage, topics: &[DeletedTopic]) {
         self.recent.extend(topics.iter().cloned());
         self.recent.drain(..self.recent.len().saturating_sub(MAX_RECENT));
-        self.write(ctx, topics.to_vec(), &|_| true);
+        self.write(ctx, image, topics.to_vec(), &|_| true);
     }
 
-    pub fn retry(&mut self, ctx: &mut EventContext<'_>, group_id: &Str) {
+    pub fn retry(&mut self, ctx: &mut EventContext<'_>, image: &MetadataImage, group_id: &Str) {
         let topics = self.unwritten.remove(group_id).unwrap_or_default();
-        self.write(ctx, topics, &|id| id == group_id);
+        self.write(ctx, image, topics, &|id| id == group_id);
     }
 
-    fn write(&mut self, ctx: &mut EventContext<'_>, topics: Vec<DeletedTopic>, is_meant: &dyn Fn(&Str) -> bool) {
-        let mut records = decide_delete_topics(ctx.stored, &topics, is_meant);
+    fn write(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        image: &MetadataImage,
+        topics: Vec<DeletedTopic>,
+        is_meant: &dyn Fn(&Str) -> bool,
+    ) {
+        let mut records = decide_delete_topics(ctx.stored, image, &topics, is_meant);
         records.extend(decide_outdated_tasks(ctx.state, &topics, is_meant));
         records.into_iter().for_each(|record| ctx.write_remembered(record));
         self.writing = topics;
@@ -77,6 +83,13 @@ impl DeletedTopics {
     /// Whether the topic `name` was deleted, and the group's cleanup for that topic still awaits a retry.
     pub fn is_unwritten(&self, group_id: &Str, name: &Str) -> bool {
         self.unwritten.get(group_id).is_some_and(|topics| topics.iter().any(|topic| topic.name == *name))
+    }
+
+    /// Whether `topic` was undeleted, or has the name of a deleted topic.
+    pub fn has_reappeared(&self, topic: &TopicImage, image: &MetadataImage) -> bool {
+        image.undeleted.contains_key(&topic.id)
+            || self.recent.iter().any(|deleted| deleted.name == *topic.name)
+            || image.deleted_topics.values().any(|deleted| deleted.topic.name == topic.name)
     }
 
     /// The partitions of deleted topics that a member still owns, as (topic name, partition) pairs. If a deleted

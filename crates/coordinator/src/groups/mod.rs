@@ -19,9 +19,11 @@ mod deleted_topics;
 mod demand;
 mod expiry;
 mod known_member;
+mod offset_updates;
 mod offsets;
 mod pace;
 mod rebalances;
+mod recreated_topics;
 mod rejection;
 mod report;
 mod request;
@@ -49,6 +51,7 @@ use connections::{OffsetWriters, RecentClients};
 pub use consumer::Wait;
 use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
+use offset_updates::{OffsetUpdates, changed_topics};
 use rebalances::Rebalances;
 pub use request::{Late, Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
 pub use share::NewSharePartitions;
@@ -76,6 +79,7 @@ pub struct Groups {
     has_image: bool,
     topic_changes: TopicChanges,
     deleted_topics: DeletedTopics,
+    offset_updates: OffsetUpdates,
     /// Consumer groups in which a departed member's partitions are still unassigned.
     orphaned: HashSet<Str>,
     streams: HashMap<Str, SoftState>,
@@ -106,6 +110,8 @@ pub enum Timer {
     Expiry,
     /// Retries a group's cleanup after a topic deletion, because the log rejected the cleanup's records.
     DeletedTopics,
+    /// Retries the update of a group's offsets after its topics have changed, because the log rejected the records.
+    OffsetUpdate,
     /// Stores the start offsets of partitions that were added to a queue's topics.
     AddedPartitions,
 }
@@ -172,14 +178,16 @@ impl Machine for Groups {
 
     fn step(&mut self, ctx: &mut EventContext<'_>, input: Input<'_, Groups>, rng: &mut dyn Rng) {
         self.deleted_topics.start_turn();
+        self.offset_updates.start_turn();
         self.offset_writers.prune(ctx.stored);
         match input {
             Input::Request(origin, request) => self.serve(ctx, origin, request, rng),
             Input::Timer(first, Timer::Expiry) => self.expire_offsets(ctx, &first),
-            Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &group_id),
+            Input::Timer(group_id, Timer::DeletedTopics) => self.deleted_topics.retry(ctx, &self.image, &group_id),
+            Input::Timer(group_id, Timer::OffsetUpdate) => self.offset_updates.retry(ctx, &self.image, &group_id),
             Input::Timer(group_id, Timer::AddedPartitions) => self.start_added_partitions(ctx, &group_id),
             Input::Timer(group_id, timer) => self.on_group_timer(ctx, &group_id, &timer),
-            Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, topics),
+            Input::TopicsDeleted(topics) => self.deleted_topics.note(ctx, &self.image, topics),
             Input::TopicsChanged(image) => self.on_topics_changed(ctx, image),
             Input::CallResult(CallResult::TopicsCreated { group_id, failure }) => {
                 self.on_topics_created(ctx, &group_id, failure)
@@ -234,14 +242,20 @@ impl Machine for Groups {
         }
     }
 
-    /// Handles a write that the log rejected. If the write was a cleanup after a topic deletion, schedules a retry.
+    /// Handles a write that the log rejected. If the write followed a change of topics, schedules a retry.
     /// Otherwise reloads the group from the stored state, to undo changes that were made in memory before the write.
     /// Only classic groups and conversions between group protocols make such changes.
     fn rejected(&mut self, ctx: &mut EventContext<'_>, subject: &Subject) -> Vec<RequestId> {
         if self.deleted_topics.retry_later(ctx, subject) {
             return Vec::new();
         }
-        let Subject::Members(id) = subject else { return Vec::new() };
+        let id = match subject {
+            Subject::Members(id) => id,
+            Subject::Offsets(id) => {
+                self.offset_updates.retry_later(ctx, id);
+                return Vec::new();
+            }
+        };
         let mut waiting = Vec::new();
         if let Some(mut group) = self.classic.remove(id) {
             group.cancel_timers(ctx.deadlines);
@@ -293,6 +307,7 @@ impl Groups {
         } else if let Some(metadata) = &stored.metadata {
             let group = self.classic.entry(id.clone()).or_insert_with(|| Group::restore(id.clone(), metadata, ctx));
             group.update_charge(ctx.budgets);
+            self.check_restored_group(ctx, id);
         }
     }
 
@@ -300,11 +315,16 @@ impl Groups {
     /// also restarts all session timers, because they were set before the groups' own session timeouts were known.
     fn on_topics_changed(&mut self, ctx: &mut EventContext<'_>, image: &Arc<MetadataImage>) {
         self.topic_changes.note(&self.image, image);
-        self.image = Arc::clone(image);
-        if !std::mem::replace(&mut self.has_image, true) {
+        let before = std::mem::replace(&mut self.image, Arc::clone(image));
+        if std::mem::replace(&mut self.has_image, true) {
+            let changed = changed_topics(&before, image);
+            self.offset_updates.check_changed(ctx, &before, image, &changed);
+            self.restart_classic_readers(ctx, &changed);
+        } else {
             for (id, stored) in ctx.state.groups() {
                 self.load_group(ctx, id, stored);
             }
+            self.offset_updates.check_all(ctx, image);
         }
         self.share_groups.schedule(ctx, image);
         let retention_ms = image.cluster_setting(OFFSETS_RETENTION_MINUTES).map(|minutes| i64::from(minutes) * 60_000);
@@ -331,7 +351,8 @@ impl Groups {
             Timer::Sync => group.on_sync_timeout(ctx),
             Timer::Session(member_id) => group.on_session_timeout(ctx, member_id),
             Timer::Pending(member_id) => group.on_pending_timeout(ctx, member_id),
-            Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics | Timer::AddedPartitions => {}
+            Timer::Member(..) | Timer::Expiry | Timer::DeletedTopics | Timer::OffsetUpdate | Timer::AddedPartitions => {
+            }
         }
         self.settle_classic(ctx, group_id);
     }

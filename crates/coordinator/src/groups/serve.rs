@@ -63,15 +63,26 @@ impl Groups {
             Request::OffsetCommit(_) | Request::TxnOffsetCommit(..) | Request::OffsetDelete(_) if is_share_group => {
                 ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::GroupIdNotFound));
             }
+            Request::OffsetCommit(_)
+            | Request::TxnOffsetCommit(..)
+            | Request::OffsetFetch(_)
+            | Request::StableOffsetFetch(_)
+            | Request::OffsetDelete(_)
+                if request.group_id().is_some_and(|group_id| self.offset_updates.is_unwritten(group_id)) =>
+            {
+                ctx.reply(origin.request, request.rejection(origin.version, ErrorCode::CoordinatorLoadInProgress));
+            }
             Request::JoinGroup(join) => self.join(ctx, origin, join, rng),
             Request::SyncGroup(sync) => self.sync(ctx, origin, sync),
             Request::Heartbeat(heartbeat) => self.heartbeat(ctx, origin, heartbeat),
             Request::LeaveGroup(leave) => self.leave(ctx, origin, leave),
             Request::OffsetCommit(commit) => self.commit(ctx, origin, commit),
             Request::TxnOffsetCommit(producer, commit) => self.commit_in_transaction(ctx, origin, *producer, commit),
-            Request::OffsetFetch(asked) => fetch_offsets(ctx, origin, asked, |stored| fetch(stored.state(), asked)),
+            Request::OffsetFetch(asked) => {
+                fetch_offsets(ctx, origin, asked, |stored| fetch(stored.state(), &self.image, asked))
+            }
             Request::StableOffsetFetch(asked) => {
-                fetch_offsets(ctx, origin, asked, |stored| fetch_stable(stored, asked))
+                fetch_offsets(ctx, origin, asked, |stored| fetch_stable(stored, &self.image, asked))
             }
             Request::OffsetDelete(delete) => self.delete_offsets(ctx, origin, delete),
             Request::DescribeGroup(group_id) => self.describe(ctx, origin, group_id),
@@ -148,7 +159,7 @@ impl Groups {
             return self.sync_consumer_group(ctx, origin, request, group);
         }
         match self.classic.get_mut(&request.group_id) {
-            Some(group) => group.sync(ctx, origin, request),
+            Some(group) => group.sync(ctx, origin, request, &self.image),
             None => ctx.reply(origin.request, Reply::SyncGroup(classic::rejected_sync(ErrorCode::UnknownMemberId))),
         }
     }

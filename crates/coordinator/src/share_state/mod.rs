@@ -262,14 +262,17 @@ impl Machine for ShareState {
                 ctx.reply(origin.request, reply);
             }
             Input::TopicsDeleted(topics) => {
-                let state = ctx.state;
-                let deleted = topics.iter().map(|topic| topic.id).collect::<BTreeSet<Uuid>>();
-                forget(ctx, deleted.into_iter().flat_map(|topic| keys_of(state, topic)));
+                self.forget_topics(ctx, topics.iter().map(|topic| topic.id));
             }
-            Input::TopicsChanged(image) => self.image = Arc::clone(image),
+            Input::TopicsChanged(image) => {
+                let before = std::mem::replace(&mut self.image, Arc::clone(image));
+                if !ctx.state.is_empty() {
+                    self.forget_topics(ctx, before.deleted_topics.keys().map(|id| id.0));
+                }
+            }
             Input::Timer(_, Sweep) => {
                 let all = ctx.state.keys();
-                forget(ctx, all.filter(|key| self.image.topic(TopicId(key.topic)).is_none()));
+                forget(ctx, all.filter(|key| self.is_gone(key.topic)));
             }
             Input::CallResult(response) => match response {},
         }
@@ -279,6 +282,20 @@ impl Machine for ShareState {
 
     fn abandon(&mut self) -> Vec<RequestId> {
         Vec::new()
+    }
+}
+
+impl ShareState {
+    /// Whether a topic neither exists nor can be undeleted.
+    fn is_gone(&self, topic: Uuid) -> bool {
+        self.image.topic(TopicId(topic)).is_none() && !self.image.deleted_topics.contains_key(&TopicId(topic))
+    }
+
+    /// Removes the share state of those of `topics` that are gone.
+    fn forget_topics(&self, ctx: &mut EventContext<'_>, topics: impl Iterator<Item = Uuid>) {
+        let state = ctx.state;
+        let gone: BTreeSet<Uuid> = topics.filter(|topic| self.is_gone(*topic)).collect();
+        forget(ctx, gone.into_iter().flat_map(|topic| keys_of(state, topic)));
     }
 }
 

@@ -9,6 +9,7 @@ mod laws;
 #[path = "../../../fuzz/src/memory.rs"]
 mod memory;
 mod settling;
+mod share_state;
 mod takeover;
 mod transcripts;
 mod versions;

@@ -110,6 +110,11 @@ impl Scripted for Groups {
             return bench.respond_to_call(response);
         }
         let image = consumer::change(&bench.image, line).unwrap_or_else(|| panic!("{} is no command", line.verb));
+        // With `unseen=1`, the change happens while the groups have no coordinator. A `reload` must follow.
+        if line.text("unseen").is_some() {
+            bench.image = image.into();
+            return Vec::new();
+        }
         bench.change_topics(image)
     }
 

@@ -3,6 +3,7 @@
 //! Records of __consumer_offsets: a classic group. The key's version is its record type, 2.
 
 use bytes::Bytes;
+use raftsman_types::Uuid;
 
 use crate::message::{check_decode_version, check_encode_version};
 use crate::{Data, DecodeError, EncodeError, Message, Reader, Str, Value, Writer};
@@ -51,6 +52,8 @@ pub struct GroupMetadataValue {
     pub current_state_timestamp: i64,
     /// Versions 0-4.
     pub members: Vec<MemberMetadata>,
+    /// Version 4, tag 10000, dropped in others.
+    pub topic_ids: Vec<Uuid>,
 }
 
 impl Default for GroupMetadataValue {
@@ -62,6 +65,7 @@ impl Default for GroupMetadataValue {
             leader: Some(Str::default()),
             current_state_timestamp: -1,
             members: Vec::new(),
+            topic_ids: Vec::new(),
         }
     }
 }
@@ -73,16 +77,24 @@ impl Message for GroupMetadataValue {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
         let flexible = version >= 4;
-        let value = Self {
+        let mut value = Self {
             protocol_type: r.string(flexible)?,
             generation: r.i32()?,
             protocol: r.nullable_string(flexible)?,
             leader: r.nullable_string(flexible)?,
             current_state_timestamp: if version >= 2 { r.i64()? } else { -1 },
             members: r.array(flexible, 9, |r| MemberMetadata::decode(r, version))?,
+            topic_ids: Vec::new(),
         };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 => value.topic_ids = r.array(true, 16, Reader::uuid)?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -99,7 +111,17 @@ impl Message for GroupMetadataValue {
         }
         w.array(&self.members, flexible, |w, value| value.encode(w, version))?;
         if flexible {
-            w.uvarint(0);
+            let has_topic_ids = !self.topic_ids.is_empty();
+            w.uvarint(u32::from(has_topic_ids));
+            if has_topic_ids {
+                w.tagged_field(10000, |w| {
+                    w.array(&self.topic_ids, true, |w, value| {
+                        w.uuid(*value);
+                        Ok(())
+                    })?;
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

@@ -61,6 +61,8 @@ pub struct OffsetCommitValue {
     pub expire_timestamp: i64,
     /// Version 4, tag 0, dropped in others.
     pub topic_id: Uuid,
+    /// Version 4, tag 10000, dropped in others.
+    pub partition_count: i32,
 }
 
 impl Default for OffsetCommitValue {
@@ -72,6 +74,7 @@ impl Default for OffsetCommitValue {
             commit_timestamp: 0,
             expire_timestamp: -1,
             topic_id: Uuid::ZERO,
+            partition_count: 0,
         }
     }
 }
@@ -90,12 +93,14 @@ impl Message for OffsetCommitValue {
             commit_timestamp: r.i64()?,
             expire_timestamp: if version == 1 { r.i64()? } else { -1 },
             topic_id: Uuid::ZERO,
+            partition_count: 0,
         };
         if flexible {
             for _ in 0..r.tagged_field_count()? {
                 let (tag, end) = r.tagged_field()?;
                 match tag {
                     0 => value.topic_id = r.uuid()?,
+                    10000 => value.partition_count = r.i32()?,
                     _ => r.skip_tagged_field(end)?,
                 }
                 r.end_tagged_field(tag, end)?;
@@ -118,10 +123,17 @@ impl Message for OffsetCommitValue {
         }
         if flexible {
             let has_topic_id = !self.topic_id.is_zero();
-            w.uvarint(u32::from(has_topic_id));
+            let has_partition_count = self.partition_count != 0;
+            w.uvarint(u32::from(has_topic_id) + u32::from(has_partition_count));
             if has_topic_id {
                 w.tagged_field(0, |w| {
                     w.uuid(self.topic_id);
+                    Ok(())
+                })?;
+            }
+            if has_partition_count {
+                w.tagged_field(10000, |w| {
+                    w.i32(self.partition_count);
                     Ok(())
                 })?;
             }
@@ -139,6 +151,45 @@ impl Data for OffsetCommitValue {
             Some(("commitTimestamp", Value::from(&self.commit_timestamp))),
             (version == 1).then(|| ("expireTimestamp", Value::from(&self.expire_timestamp))),
             (version >= 4 && !self.topic_id.is_zero()).then(|| ("topicId", Value::from(&self.topic_id))),
+        ])
+    }
+}
+
+/// Version 10000.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct HiddenOffsetKey {
+    /// Version 10000.
+    pub group: Str,
+    /// Version 10000.
+    pub topic_id: Uuid,
+    /// Version 10000.
+    pub partition: i32,
+}
+
+impl Message for HiddenOffsetKey {
+    const NAME: &'static str = "HiddenOffsetKey";
+    const VERSIONS: std::ops::RangeInclusive<i16> = 10000..=10000;
+
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        check_decode_version::<Self>(version)?;
+        Ok(Self { group: r.string(false)?, topic_id: r.uuid()?, partition: r.i32()? })
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
+        check_encode_version::<Self>(version)?;
+        w.string(&self.group, false)?;
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        Ok(())
+    }
+}
+
+impl Data for HiddenOffsetKey {
+    fn to_value(&self, _version: i16) -> Value {
+        Value::of_fields([
+            Some(("group", Value::from(&self.group))),
+            Some(("topicId", Value::from(&self.topic_id))),
+            Some(("partition", Value::from(&self.partition))),
         ])
     }
 }

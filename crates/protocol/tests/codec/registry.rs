@@ -179,6 +179,7 @@ pub const ENTRIES: &[Entry] = &[
     Entry::of::<offset_commit::OffsetCommitResponse>(),
     Entry::of::<offset_commit_record::OffsetCommitKey>(),
     Entry::of::<offset_commit_record::OffsetCommitValue>(),
+    Entry::of::<offset_commit_record::HiddenOffsetKey>(),
     Entry::of::<offset_delete::OffsetDeleteRequest>(),
     Entry::of::<offset_delete::OffsetDeleteResponse>(),
     Entry::of::<offset_fetch::OffsetFetchRequest>(),

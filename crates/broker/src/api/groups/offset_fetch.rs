@@ -14,7 +14,7 @@ use raftsman_protocol::messages::offset_fetch::{
 use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use crate::api::authorize::{Operation, Resource};
-use crate::api::{CloseReason, Context};
+use crate::api::{CloseReason, Context, Node};
 use crate::coordinator::OFFSETS_TOPIC;
 
 /// From this version on, the response has a top-level error for the whole group.
@@ -80,7 +80,12 @@ async fn fetch(
         topics.into_iter().filter_map(find).collect()
     });
     let asks_for_all = group.topics.is_none();
-    let mut fetched = response(ctx.state.coordinator.ask(&ctx.request_context(version), &ask(group)).await)?;
+    let request = ask(group);
+    let coordinator = &ctx.state.coordinator;
+    if !coordinator.await_partitions(&request, ctx.state.metadata(), ctx.state.controller()).await {
+        return response(request.rejection(version, ErrorCode::CoordinatorLoadInProgress));
+    }
+    let mut fetched = response(coordinator.ask(&ctx.request_context(version), &request).await)?;
     if asks_for_all {
         fetched.topics.retain_mut(|topic| is_visible(ctx, &image, topic, version));
     }

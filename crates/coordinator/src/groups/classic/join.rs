@@ -66,6 +66,12 @@ impl Group {
             return Ok(());
         }
         self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(reject)?;
+        if request.protocols.iter().any(|protocol| self.owns_outdated(&protocol.metadata)) {
+            self.await_join(ctx, origin, request);
+            self.remove_owner(ctx, &request.member_id);
+            self.rebalance_without_member(ctx);
+            return Ok(());
+        }
         self.join_again(ctx, origin, request).map_err(reject)
     }
 

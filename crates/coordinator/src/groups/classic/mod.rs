@@ -11,6 +11,7 @@ mod heartbeat;
 mod join;
 mod leave;
 mod member;
+mod outdated;
 mod rebalance;
 mod static_member;
 mod store;
@@ -20,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use raftsman_protocol::Str;
-use raftsman_types::{BudgetCharge, MonotonicTime, WallTime};
+use raftsman_types::{BudgetCharge, MonotonicTime, Uuid, WallTime};
 
 pub(crate) use describe::{describe_absent, describe_stored, list_stored};
 pub(crate) use join::{new_member_id, rejected_join};
@@ -84,6 +85,10 @@ pub(crate) struct Group {
     sync_deadline: Option<MonotonicTime>,
     /// The topics that members subscribe to, if known. Offsets of other topics may expire.
     subscribed_topics: Option<BTreeSet<Str>>,
+    /// The ids of the subscribed topics at the last assignment.
+    topic_ids: Vec<Uuid>,
+    /// The subscribed topics that were recreated during this generation.
+    outdated: BTreeSet<Str>,
     /// The estimated memory of `members` and `pending`.
     member_bytes: usize,
     charge: Option<BudgetCharge>,
@@ -107,6 +112,8 @@ impl Group {
             join_phase: None,
             sync_deadline: None,
             subscribed_topics: None,
+            topic_ids: Vec::new(),
+            outdated: BTreeSet::new(),
             member_bytes: 0,
             charge: None,
         }

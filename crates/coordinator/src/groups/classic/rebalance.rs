@@ -123,6 +123,7 @@ impl Group {
             return;
         }
         self.generation = self.generation.wrapping_add(1).max(1);
+        self.outdated.clear();
         if self.members.is_empty() {
             self.become_empty(ctx);
         } else {
@@ -149,6 +150,7 @@ impl Group {
     fn become_empty(&mut self, ctx: &mut EventContext<'_>) {
         self.protocol = None;
         self.leader = None;
+        self.topic_ids.clear();
         self.subscribed_topics = self.read_subscriptions();
         self.enter(GroupState::Empty, ctx.now.wall);
         self.store_empty(ctx);

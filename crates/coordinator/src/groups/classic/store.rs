@@ -31,7 +31,8 @@ impl Group {
     /// `Incident::GroupTooLarge` and fails.
     pub(crate) fn record(&self, ctx: &mut EventContext<'_>) -> Result<Record, RecordTooLarge> {
         let value = self.value(self.members.values().map(|member| self.member_value(member)).collect());
-        let bytes = GROUP_OVERHEAD + self.id.len() + value.members.iter().map(member_size).sum::<usize>();
+        let member_bytes: usize = value.members.iter().map(member_size).sum();
+        let bytes = GROUP_OVERHEAD + self.id.len() + size_of_val(&*value.topic_ids) + member_bytes;
         if bytes > ctx.max_record_bytes {
             let limit = ctx.max_record_bytes;
             let members = value.members.len();
@@ -54,6 +55,7 @@ impl Group {
             leader: self.leader.clone(),
             current_state_timestamp: self.state_since.0,
             members,
+            topic_ids: self.topic_ids.clone(),
         }
     }
 
@@ -75,6 +77,7 @@ impl Group {
         let mut group = Group::new(id, WallTime(stored.current_state_timestamp));
         group.protocol_type = Some(stored.protocol_type.clone()).filter(|name| !name.is_empty());
         group.generation = stored.generation;
+        group.topic_ids.clone_from(&stored.topic_ids);
         if !stored.members.is_empty() {
             group.state = GroupState::Stable;
             group.protocol = stored.protocol.clone();

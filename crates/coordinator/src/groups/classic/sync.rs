@@ -1,6 +1,7 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use raftsman_types::ErrorCode;
@@ -13,10 +14,16 @@ use crate::runtime::Origin;
 impl Group {
     /// Handles SyncGroup. The response carries the member's assignment, so it is deferred until the leader has sent the
     /// assignments.
-    pub(crate) fn sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
+    pub(crate) fn sync(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        origin: &Origin,
+        request: &SyncGroupRequest,
+        image: &MetadataImage,
+    ) {
         match self.check_sync(origin.version, request) {
             Err(error) => ctx.reply(origin.request, Reply::SyncGroup(rejected_sync(error))),
-            Ok(()) => self.await_sync(ctx, origin, request),
+            Ok(()) => self.await_sync(ctx, origin, request, image),
         }
     }
 
@@ -38,7 +45,13 @@ impl Group {
         }
     }
 
-    fn await_sync(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, request: &SyncGroupRequest) {
+    fn await_sync(
+        &mut self,
+        ctx: &mut EventContext<'_>,
+        origin: &Origin,
+        request: &SyncGroupRequest,
+        image: &MetadataImage,
+    ) {
         let Some(member) = self.members.get_mut(&request.member_id) else { return };
         member.owes_sync = false;
         let earlier = member.awaiting_sync.replace(origin.request);
@@ -46,6 +59,7 @@ impl Group {
             ctx.reply(earlier, Reply::SyncGroup(rejected_sync(ErrorCode::RebalanceInProgress)));
         }
         if self.state == GroupState::CompletingRebalance && self.is_leader(&request.member_id) {
+            self.note_topic_ids(image);
             self.assign(ctx, request);
         } else if self.state == GroupState::Stable {
             self.respond_to_sync(ctx, &request.member_id);

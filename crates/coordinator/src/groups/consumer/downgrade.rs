@@ -49,6 +49,7 @@ impl Draft<'_> {
             leader: members.first().map(|member| member.member_id.clone()),
             current_state_timestamp: view.now.wall.0,
             members,
+            topic_ids: Vec::new(),
         })
     }
 

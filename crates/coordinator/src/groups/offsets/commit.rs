@@ -1,13 +1,16 @@
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic, OffsetCommitResponse,
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
-use raftsman_types::{ErrorCode, Uuid, WallTime};
+use raftsman_types::{ErrorCode, TopicId, Uuid, WallTime};
 
 use super::Outcome;
+use super::topics::partition_count;
 use crate::groups::{CoordinatorConfig, Record};
+use crate::runtime::may_write_tags;
 
 /// Kafka's "not set" value for a commit timestamp or an expiry timestamp.
 const UNSET: i64 = -1;
@@ -27,7 +30,7 @@ pub(crate) fn decide_commit(
     config: &CoordinatorConfig,
     now: WallTime,
     request: &OffsetCommitRequest,
-    stores_topic_ids: bool,
+    image: &MetadataImage,
     check: impl Fn(&OffsetCommitRequestTopic, i32) -> Result<Keep, ErrorCode>,
 ) -> Outcome<OffsetCommitResponse> {
     let group = request.group_id.detached();
@@ -38,8 +41,13 @@ pub(crate) fn decide_commit(
         if metadata.is_some_and(|text| text.encode_utf16().count() > config.offset_metadata_max_bytes) {
             return ErrorCode::OffsetMetadataTooLarge;
         }
-        let topic_id = if stores_topic_ids { topic.topic_id } else { Uuid::ZERO };
-        let value = committed(now, request.retention_time_ms, topic_id, partition);
+        // The topic was deleted after the broker looked it up. Its name may already have the offsets of a new topic.
+        if image.deleted_topics.contains_key(&TopicId(topic.topic_id)) {
+            return ErrorCode::UnknownTopicOrPartition;
+        }
+        let topic_id = if may_write_tags(image) { topic.topic_id } else { Uuid::ZERO };
+        let mut value = committed(now, request.retention_time_ms, topic_id, partition);
+        value.partition_count = image.topic(TopicId(value.topic_id)).map_or(0, |topic| partition_count(topic));
         let value = match check(topic, partition.partition_index) {
             Ok(Keep::Offset) => value,
             Ok(Keep::Start) => OffsetCommitValue { offset: 0, leader_epoch: -1, metadata: Str::default(), ..value },
@@ -71,6 +79,7 @@ fn committed(
         commit_timestamp: if partition.commit_timestamp == UNSET { now.0 } else { partition.commit_timestamp },
         expire_timestamp: UNSET,
         topic_id,
+        partition_count: 0,
     };
     if retention_time_ms >= 0 {
         // The request sets its own retention time. Only one version of the offset record can store an expiry time, and

@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_protocol::messages::offset_delete::{
@@ -7,6 +8,7 @@ use raftsman_protocol::messages::offset_delete::{
 };
 use raftsman_types::ErrorCode;
 
+use super::topics::is_recoverable;
 use super::{Outcome, pending_offsets, pending_offsets_of};
 use crate::groups::consumer::Draft;
 use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
@@ -51,7 +53,7 @@ pub(crate) fn rejected_delete(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }
 
-/// Returns tombstones for a group and all its offsets, including offsets that are pending in open transactions.
+/// Returns tombstones for a group and all its offsets, including hidden offsets and those of open transactions.
 pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record> {
     let group = stored.state().group(group_id);
     let offsets = group.into_iter().flat_map(StoredGroup::offsets).map(|(topic, partition, _)| (topic, partition));
@@ -60,26 +62,33 @@ pub(crate) fn decide_delete_group(stored: &Stored, group_id: &Str) -> Vec<Record
         offsets.chain(pending.map(|(_, topic, partition, _)| (topic, partition))).collect();
     let tombstone = |(topic, partition): (&Str, i32)| offset_tombstone(&group_id.detached(), topic, partition);
     let mut records: Vec<Record> = offsets.into_iter().map(tombstone).collect();
+    for (topic_id, partition, _) in stored.state().hidden_offsets().of(group_id) {
+        records.push(Record::HiddenOffset { group: group_id.detached(), topic_id, partition, value: None });
+    }
     records.extend(group.into_iter().flat_map(|group| group_tombstones(group_id, group)));
     records
 }
 
 /// Returns tombstones for the offsets of deleted topics, including offsets that are pending in open transactions. An
 /// offset that was committed with another topic id is kept, because it belongs to a recreated topic of the same name.
+/// So is an offset that still has to be [hidden](super::topics).
 pub(crate) fn decide_delete_topics(
     stored: &Stored,
+    image: &MetadataImage,
     deleted: &[DeletedTopic],
     is_meant: &dyn Fn(&Str) -> bool,
 ) -> Vec<Record> {
     let mut gone = BTreeSet::new();
+    let mut to_hide = BTreeSet::new();
     let mut by_name: BTreeMap<&Str, Vec<&DeletedTopic>> = BTreeMap::new();
     for topic in deleted {
         by_name.entry(&topic.name).or_default().push(topic);
+        let keys = if is_recoverable(image, topic.id) { &mut to_hide } else { &mut gone };
         for (group_id, group) in stored.state().readers_of(&topic.name).filter(|(id, _)| is_meant(id)) {
             let partitions = group.offsets.get(&topic.name).into_iter().flatten();
             for (partition, value) in partitions {
                 if belongs_to(value, topic) {
-                    gone.insert((group_id, &topic.name, *partition));
+                    keys.insert((group_id, &topic.name, *partition));
                 }
             }
         }
@@ -90,7 +99,7 @@ pub(crate) fn decide_delete_topics(
             gone.insert((group_id, name, partition));
         }
     }
-    gone.into_iter().map(|(group, topic, partition)| offset_tombstone(group, topic, partition)).collect()
+    gone.difference(&to_hide).map(|(group, topic, partition)| offset_tombstone(group, topic, *partition)).collect()
 }
 
 /// Whether an offset was committed for this topic id, or without a topic id.

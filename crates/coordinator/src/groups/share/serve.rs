@@ -5,7 +5,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::share_group_heartbeat::{
     Assignment, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, TopicPartitions,
 };
-use raftsman_types::ErrorCode;
+use raftsman_types::{ErrorCode, TopicId};
 
 use super::heartbeat::{Draft, LEAVE_GROUP_MEMBER_EPOCH, check};
 use super::rejected_share_description;
@@ -191,9 +191,11 @@ impl Groups {
                     draft.start_epoch();
                 }
                 draft.change_topics(change);
-                let topics = draft.group.stored_topics();
-                let topics = topics.map(|(id, name, partitions)| (id, name.clone(), partitions.to_vec())).collect();
-                let reply = (draft.group.is_empty(), draft.group.epoch(), topics);
+                // A stored topic may be deleted, or undeleted under another name.
+                let topics = draft.group.stored_topics().filter_map(|(id, _, partitions)| {
+                    Some((id, Str::copy_from(&image.topic(TopicId(id))?.name), partitions.to_vec()))
+                });
+                let reply = (draft.group.is_empty(), draft.group.epoch(), topics.collect());
                 ctx.write(draft.records);
                 Ok(reply)
             }

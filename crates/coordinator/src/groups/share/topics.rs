@@ -70,12 +70,14 @@ impl Draft<'_> {
         self.note(existing, StartPosition::AsConfigured, &change.removed);
     }
 
-    /// Updates the list of topics for which the group has share state. Deleted topics are dropped.
+    /// Updates the list of topics for which the group has share state. Deleted topics are dropped once they
+    /// cannot be undeleted.
     fn note<'t>(&mut self, added: impl Iterator<Item = &'t TopicImage>, start: StartPosition, removed: &[Uuid]) {
         let nothing = ShareGroupStatePartitionMetadataValue::default();
         let known = self.group.topics.as_deref().unwrap_or(&nothing);
         let stays = |topic: &TopicPartitionsInfo| {
-            !removed.contains(&topic.topic_id) && self.image.topic(TopicId(topic.topic_id)).is_some()
+            let id = TopicId(topic.topic_id);
+            !removed.contains(&id.0) && (self.image.topic(id).is_some() || self.image.deleted_topics.contains_key(&id))
         };
         let mut counts: HashMap<Uuid, usize> =
             known.initialized_topics.iter().map(|topic| (topic.topic_id, topic.partitions.len())).collect();
@@ -98,7 +100,7 @@ impl Draft<'_> {
         let mut next = known.clone();
         next.initialized_topics.retain(|topic| stays(topic) && !replaced.contains(&topic.topic_id));
         next.initialized_topics.extend(grown);
-        next.initializing_topics.retain(stays);
+        next.initializing_topics.retain(|topic| stays(topic) && self.image.topic(TopicId(topic.topic_id)).is_some());
         next.initializing_topics.extend(initializing);
         self.write(ShareChange::Topics(Some(Arc::new(next))));
     }

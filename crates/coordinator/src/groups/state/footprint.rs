@@ -41,7 +41,9 @@ pub fn names_bytes(names: &[Str]) -> usize {
 pub(super) fn membership_bytes(record: &Record) -> usize {
     let Ok((key, Some(value))) = record.encode() else { return 0 };
     let decoded = match record {
-        Record::Group { value: Some(group), .. } => group.members.len() * 2 * ITEM_BYTES,
+        Record::Group { value: Some(group), .. } => {
+            group.members.len() * 2 * ITEM_BYTES + size_of_val(&*group.topic_ids)
+        }
         Record::Consumer { change: Change::Epoch(_), .. }
         | Record::Share { change: ShareChange::Epoch(_), .. }
         | Record::Streams { change: streams::Change::Epoch(_), .. } => MEMBERSHIP_BYTES,

@@ -3,6 +3,7 @@
 
 pub mod consumer;
 pub mod footprint;
+mod hidden_offsets;
 mod last_subscription;
 mod members;
 mod record;
@@ -19,6 +20,7 @@ use raftsman_types::Uuid;
 
 use self::consumer::ConsumerGroup;
 use self::footprint::{GROUP_BYTES, membership_bytes, offset_bytes, topic_bytes};
+use self::hidden_offsets::HiddenOffsets;
 use self::last_subscription::LastSubscription;
 pub use self::record::{Record, RecordKey, Subject};
 use self::share::ShareGroup;
@@ -33,6 +35,7 @@ pub struct State {
     groups: BTreeMap<Str, StoredGroup>,
     /// An index of (topic, group id) pairs, for groups that have offsets for the topic or whose topology reads it.
     readers: Tally<(Str, Str)>,
+    hidden: HiddenOffsets,
     /// The estimated memory for each key other than offsets.
     record_bytes: HashMap<RecordKey, usize>,
 }
@@ -82,7 +85,9 @@ impl State {
             Budget::Offsets => stored.offset_bytes,
             _ => stored.membership_bytes + stored.last_subscription.bytes(),
         };
-        self.group(group).map(part).filter(|bytes| *bytes > 0).map_or(0, |bytes| GROUP_BYTES + group.len() + bytes)
+        let visible = self.group(group).map(part).filter(|bytes| *bytes > 0);
+        let hidden = if budget == Budget::Offsets { self.hidden.bytes(group) } else { 0 };
+        visible.map_or(0, |bytes| GROUP_BYTES + group.len() + bytes) + hidden
     }
 
     fn apply(&mut self, record: &Record) {
@@ -98,6 +103,9 @@ impl State {
                 stored.offset_bytes -= before.map_or(0, |before| offset_bytes(&before.metadata));
             }
             Record::Offset { group, topic, partition, value: None } => self.remove_offset(group, topic, *partition),
+            Record::HiddenOffset { group, topic_id, partition, value } => {
+                self.hidden.replay(group, *topic_id, *partition, value.as_ref());
+            }
             Record::Group { group, value: Some(value) } => {
                 self.groups.entry(group.clone()).or_default().metadata = Some(value.clone());
             }
@@ -170,6 +178,10 @@ impl State {
 
     pub fn group(&self, group: &str) -> Option<&StoredGroup> {
         self.groups.get(group)
+    }
+
+    pub fn hidden_offsets(&self) -> &HiddenOffsets {
+        &self.hidden
     }
 
     /// All stored groups, ordered by name.

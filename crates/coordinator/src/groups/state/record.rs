@@ -1,6 +1,6 @@
 use bytes::Bytes;
 use raftsman_protocol::messages::group_metadata_record::{GroupMetadataKey, GroupMetadataValue};
-use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
+use raftsman_protocol::messages::offset_commit_record::{HiddenOffsetKey, OffsetCommitKey, OffsetCommitValue};
 use raftsman_protocol::{EncodeError, Message, Reader, Str};
 use raftsman_types::Uuid;
 
@@ -11,6 +11,8 @@ use crate::runtime::{self, RecordError, read_versioned, versioned};
 
 const OFFSET_COMMIT_KEY: i16 = 1;
 const GROUP_METADATA_KEY: i16 = 2;
+/// A record type that only Raftsman has. Kafka skips unknown types (KIP-915).
+const HIDDEN_OFFSET_KEY: i16 = 10_000;
 /// The key version of an obsolete record, which is skipped on load. The share group previews in Kafka 3.9 and 4.0
 /// stored a group's topics in this record. The metadata hash has replaced it.
 const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
@@ -19,8 +21,8 @@ const RETIRED_SHARE_TOPICS_KEY: i16 = 9;
 const PLAIN_VALUE: i16 = 3;
 /// The only version of `OffsetCommitValue` that has an expiry time.
 const EXPIRING_OFFSET_VALUE: i16 = 1;
-/// The first version of `OffsetCommitValue` that has a topic id.
-const TOPIC_ID_OFFSET_VALUE: i16 = 4;
+/// The first value version of offset commits and classic groups that has tagged fields, such as topic ids.
+const TAGGED_VALUE: i16 = 4;
 
 /// One record of `__consumer_offsets`. A `None` value is a tombstone.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,6 +35,8 @@ pub enum Record {
         /// The offset with its leader epoch, metadata and timestamps.
         value: Option<OffsetCommitValue>,
     },
+    /// An offset of a deleted topic, which is kept for as long as the topic can be undeleted.
+    HiddenOffset { group: Str, topic_id: Uuid, partition: i32, value: Option<OffsetCommitValue> },
     /// A classic group's metadata, written when an assignment completes or the group becomes empty.
     Group {
         group: Str,
@@ -52,6 +56,8 @@ pub enum Record {
 pub enum RecordKey {
     /// Group, topic and partition of an offset.
     Offset(Str, Str, i32),
+    /// Group, topic id and partition of a hidden offset.
+    HiddenOffset(Str, Uuid, i32),
     /// The key of a classic group's record: the group id.
     Group(Str),
     /// The key of a consumer group record: the group id, and the key within that group.
@@ -81,6 +87,9 @@ impl runtime::Record for Record {
             Record::Offset { group, topic, partition, .. } => {
                 RecordKey::Offset(group.clone(), topic.clone(), *partition)
             }
+            Record::HiddenOffset { group, topic_id, partition, .. } => {
+                RecordKey::HiddenOffset(group.clone(), *topic_id, *partition)
+            }
             Record::Group { group, .. } => RecordKey::Group(group.clone()),
             Record::Consumer { group, change } => RecordKey::Consumer(group.clone(), change.key()),
             Record::Share { group, change } => RecordKey::Share(group.clone(), change.key()),
@@ -90,7 +99,7 @@ impl runtime::Record for Record {
 
     fn subject(&self) -> Subject {
         match self {
-            Record::Offset { group, .. } => Subject::Offsets(group.clone()),
+            Record::Offset { group, .. } | Record::HiddenOffset { group, .. } => Subject::Offsets(group.clone()),
             Record::Group { group, .. }
             | Record::Consumer { group, .. }
             | Record::Share { group, .. }
@@ -115,9 +124,14 @@ impl runtime::Record for Record {
                 let value = value.as_ref().map(|value| versioned(value, offset_value_version(value))).transpose()?;
                 Ok((versioned(&key, OFFSET_COMMIT_KEY)?, value))
             }
+            Record::HiddenOffset { group, topic_id, partition, value } => {
+                let key = HiddenOffsetKey { group: group.clone(), topic_id: *topic_id, partition: *partition };
+                let value = value.as_ref().map(|value| versioned(value, offset_value_version(value))).transpose()?;
+                Ok((versioned(&key, HIDDEN_OFFSET_KEY)?, value))
+            }
             Record::Group { group, value } => {
                 let key = GroupMetadataKey { group: group.clone() };
-                let value = value.as_ref().map(|value| versioned(value, PLAIN_VALUE)).transpose()?;
+                let value = value.as_ref().map(|value| versioned(value, group_value_version(value))).transpose()?;
                 Ok((versioned(&key, GROUP_METADATA_KEY)?, value))
             }
             Record::Consumer { group, change } => change.encode(group),
@@ -135,6 +149,12 @@ impl runtime::Record for Record {
                 let group = key.group.detached();
                 let topic = key.topic.detached();
                 Ok(Some(Record::Offset { group, topic, partition: key.partition, value }))
+            }
+            HIDDEN_OFFSET_KEY => {
+                let HiddenOffsetKey { group, topic_id, partition } =
+                    HiddenOffsetKey::decode(&mut key, HIDDEN_OFFSET_KEY)?;
+                let value = value.map(offset_value).transpose()?;
+                Ok(Some(Record::HiddenOffset { group: group.detached(), topic_id, partition, value }))
             }
             GROUP_METADATA_KEY => {
                 let key = GroupMetadataKey::decode(&mut key, GROUP_METADATA_KEY)?;
@@ -158,11 +178,15 @@ impl runtime::Record for Record {
 fn offset_value_version(value: &OffsetCommitValue) -> i16 {
     if value.expire_timestamp >= 0 {
         EXPIRING_OFFSET_VALUE
-    } else if value.topic_id != Uuid::ZERO {
-        TOPIC_ID_OFFSET_VALUE
+    } else if value.topic_id != Uuid::ZERO || value.partition_count > 0 {
+        TAGGED_VALUE
     } else {
         PLAIN_VALUE
     }
+}
+
+fn group_value_version(value: &GroupMetadataValue) -> i16 {
+    if value.topic_ids.is_empty() { PLAIN_VALUE } else { TAGGED_VALUE }
 }
 
 fn offset_value(bytes: Bytes) -> Result<OffsetCommitValue, RecordError> {

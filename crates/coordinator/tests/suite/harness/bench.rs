@@ -244,7 +244,7 @@ impl<M: Machine> Bench<M> {
     }
 
     /// Loads the shard again from its log.
-    pub fn reload(&mut self) {
+    pub fn reload(&mut self) -> Vec<Seen<M>> {
         // A broker also drops the old shard first, which releases its part of the budgets.
         self.shard = Shard::load(Arc::clone(&self.config), Arc::default(), Stored::default(), now(0));
         self.shard =
@@ -252,7 +252,7 @@ impl<M: Machine> Bench<M> {
         self.loaded_ms = self.now_ms;
         self.committed = WriteId(0);
         self.calls.clear();
-        assert!(self.tell_topics().is_empty(), "nothing happens before a request or a timer");
+        self.tell_topics()
     }
 
     fn step(&mut self, event: Event<'_, M>) -> Vec<Seen<M>> {

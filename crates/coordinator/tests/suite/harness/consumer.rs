@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use raftsman_coordinator::groups::{Change, Request, Subscriber};
+use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_metadata::{
     Authorizer, BrokerRegistration, BrokerState, ConfigResource, MetadataImage, MetadataRecord, PartitionImage,
     TopicImage,
@@ -14,7 +15,7 @@ use raftsman_protocol::messages::consumer_group_describe::{Assignment, Described
 use raftsman_protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
-use raftsman_types::{BrokerEpoch, BrokerId, Caller, ErrorCode, IncarnationId, Principal, TopicId, Uuid};
+use raftsman_types::{BrokerEpoch, BrokerId, Caller, ErrorCode, IncarnationId, Principal, TopicId, Uuid, WallTime};
 
 use super::script::Line;
 
@@ -28,8 +29,7 @@ fn name_of(id: &Uuid) -> char {
     char::from(id.0[0])
 }
 
-/// Applies a `topic`, `no-topic`, `broker`, `group-config` or `brokers-config` line to a copy of `image`. Returns
-/// `None` for any other line.
+/// Applies a line that changes the metadata to a copy of `image`. Returns `None` for any other line.
 pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
     let mut image = image.clone();
     let name: Arc<str> = line.subject.as_str().into();
@@ -54,6 +54,23 @@ pub fn change(image: &MetadataImage, line: &Line) -> Option<MetadataImage> {
             image.topics.remove(&TopicId(id_of(&name)));
             image.topic_ids.remove(&name);
         }
+        // Deletes a topic so that it can be undeleted.
+        "delete-topic" => {
+            let topic_id = *image.topic_ids.get(&name)?;
+            let deleted_at = WallTime(image.deleted_topics.len() as i64);
+            image.replay_record(&MetadataRecord::KeepTopic { topic_id, deleted_at, expires_at: deleted_at });
+            image.topics.remove(&topic_id);
+            image.topic_ids.remove(&name);
+        }
+        "undelete-topic" => {
+            let id = TopicId(id_of(&line.text("id")?));
+            let partitions = image.deleted_topics.remove(&id)?.topic.partitions.clone();
+            image.undeleted.insert(id, partitions.len() as i32);
+            image.topics.insert(id, Arc::new(TopicImage { id, name: Arc::clone(&name), partitions }));
+            image.topic_ids.insert(name, id);
+        }
+        "expire-topic" => drop(image.deleted_topics.remove(&TopicId(id_of(&name)))),
+        "level" => drop(image.features.insert(RAFTSMAN_METADATA_VERSION.into(), name.parse().ok()?)),
         "group-config" => {
             let (key, value) = (line.text("key")?.as_str().into(), line.text("value")?.as_str().into());
             let resource = ConfigResource::group(name);

@@ -195,7 +195,12 @@ pub fn topic_id(number: u8) -> raftsman_types::Uuid {
 }
 
 /// Returns the text as bytes, except that `topics(a+b)` is encoded as a consumer's subscription to these topics.
+/// `owns(a)` is the subscription of a cooperative consumer that keeps partition 0 of that topic.
 fn blob(text: &str) -> Bytes {
+    if let Some(topic) = text.strip_prefix("owns(").and_then(|rest| rest.strip_suffix(')')) {
+        let topics = [&[0, 0, 0, 1, 0, topic.len() as u8], topic.as_bytes()].concat();
+        return [&[0, 1][..], &topics, &[0xff; 4], &topics, &[0, 0, 0, 1, 0, 0, 0, 0]].concat().into();
+    }
     let Some(topics) = text.strip_prefix("topics(").and_then(|rest| rest.strip_suffix(')')) else {
         return Bytes::copy_from_slice(text.as_bytes());
     };
@@ -240,6 +245,10 @@ fn show_record(record: &Record) -> String {
                 text += &format!(" metadata={}", value.metadata);
             }
             text
+        }
+        Record::HiddenOffset { group, topic_id, partition, value } => {
+            let value = value.as_ref().map_or("tombstone".to_owned(), |value| format!("= {}", value.offset));
+            format!("hidden offset {group} {}-{partition} {value}", char::from(topic_id.0[0]))
         }
         Record::Consumer { group, change } => consumer::show_change(group, change),
         Record::Share { group, change } => share::show_change(group, change),

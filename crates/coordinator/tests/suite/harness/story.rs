@@ -84,10 +84,7 @@ fn run<M: Scripted>(bench: &mut BenchOf<M>, line: &Line, out: &mut String) -> Ve
             Vec::new()
         }
         "abandon" => bench.abandon(code(&line.subject)),
-        "reload" => {
-            bench.reload();
-            Vec::new()
-        }
+        "reload" => bench.reload(),
         "commit-transaction" => bench.end_transaction(transaction(line), TransactionEnd::Committed),
         "abort-transaction" => bench.end_transaction(transaction(line), TransactionEnd::Aborted),
         "topic-deleted" => bench

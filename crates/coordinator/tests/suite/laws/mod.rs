@@ -124,7 +124,7 @@ impl<M: TestedMachine> Trial<M> {
             },
             Step::Reload => {
                 let mut seen = bench.abandon(ErrorCode::NotCoordinator);
-                bench.reload();
+                assert!(bench.reload().is_empty(), "nothing happens before a request or a timer");
                 seen.push(SeenOf::Reloaded);
                 seen
             }

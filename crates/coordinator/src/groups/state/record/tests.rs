@@ -60,6 +60,7 @@ fn golden_bytes_are_kafkas() {
     assert_eq!(value.unwrap()[..], expected);
 
     let group = GroupMetadataValue {
+        topic_ids: Vec::new(),
         protocol_type: "c".into(),
         generation: 2,
         protocol: Some("r".into()),
@@ -86,6 +87,7 @@ fn a_group_comes_back_with_all_its_members() {
         assignment: Bytes::from_static(b"a"),
     };
     let value = GroupMetadataValue {
+        topic_ids: Vec::new(),
         protocol_type: "consumer".into(),
         generation: 1,
         protocol: Some("range".into()),
