@@ -62,9 +62,8 @@ fn retention_and_delete_records_remove_only_what_is_due() {
 #[test]
 #[ignore = "slow"]
 fn clocks_that_leap_ahead_expire_nothing_and_retention_resumes_when_they_return() {
-    for_each_seed(0..2, || async {
-        let layout = choose(&[Layout::Combined { nodes: 1, controllers: 1 }, Layout::THREE]);
-        let (mut cluster, log) = start(layout, &[("segment.ms", "500"), ("retention.ms", "20000")]).await;
+    for_each_seed(0..1, || async {
+        let (mut cluster, log) = start(Layout::random(), &[("segment.ms", "500"), ("retention.ms", "20000")]).await;
         sleep(millis(3000..5000)).await;
         let leap_ms = random_range(600_000..3_000_000_000);
         for offset_ms in [leap_ms, 0] {

@@ -9,8 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use raftsman_client::{
-    Acknowledgement, Client, ConfigChange, ConfigResource, Producer, ProducerOptions, ProducerRecord, ResourceKind,
-    ShareConsumer, ShareOptions, ShareRecord,
+    Acknowledgement, Client, ConfigChange, ConfigResource, OffsetAt, Producer, ProducerOptions, ProducerRecord,
+    ResourceKind, ShareConsumer, ShareOptions, ShareRecord,
 };
 use raftsman_env::random::random_range;
 use raftsman_env::time::{sleep, system_time};
@@ -97,6 +97,20 @@ impl Queue {
         }
         assert_eq!(self.jobs.borrow().iter().position(|stage| *stage < Stage::Accepted), None, "a job was skipped");
         tracing::info!("{count} jobs were done");
+    }
+
+    /// Waits until retention has removed all jobs. Call it after [`Queue::finish`].
+    pub async fn expect_expiry(&self, cluster: &Cluster) {
+        let (admin, count, started) = (cluster.admin(), self.jobs.borrow().len() as i64, uptime());
+        let partitions = Vec::from_iter((0..Queue::TOPIC.partitions).map(|index| Queue::TOPIC.partition(index)));
+        loop {
+            let starts = admin.list_offsets(partitions.clone(), OffsetAt::Earliest).await.into_values();
+            if starts.map(|start| start.unwrap().unwrap().offset).sum::<i64>() == count {
+                return;
+            }
+            assert!(uptime() - started < RECOVERY_LIMIT, "finished jobs do not expire");
+            sleep(Duration::from_millis(250)).await;
+        }
     }
 
     fn record_progress(&self, partition: i32) {
