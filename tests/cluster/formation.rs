@@ -32,7 +32,7 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     };
     let (first, third) = (controller_of(&cluster.nodes[0]), controller_of(&cluster.nodes[2]));
     cluster.nodes[1].start();
-    let waits = ["waiting for 2 of the 3", "controller.quorum.voters", first.as_str(), third.as_str()];
+    let waits = ["waiting for all 3", "controller.quorum.voters", first.as_str(), third.as_str()];
     cluster.nodes[1].wait_for_line(&waits);
 
     // The client gets an error that makes it retry, not one that says that the topic does not
@@ -44,7 +44,7 @@ fn a_single_node_of_three_logs_what_it_waits_for_and_clients_retry() {
     client.write_all(&metadata_request(None)).expect("the broker takes requests");
     assert!(hangs_up(&mut client), "it knows no list of topics");
 
-    cluster.nodes[2].start();
+    cluster.start_nodes();
     cluster.tools().create_topic("orders", 2, 2);
     assert_eq!(cluster.nodes[1].lines_with(&waits).len(), 1, "{}", cluster.nodes[1].output());
 }
@@ -67,29 +67,25 @@ fn the_third_node_can_start_last() {
     start_apart([1, 0, 2]);
 }
 
-/// Starts three nodes in this order, each after the ones before it have worked for a while.
-/// (`raft::membership::majority` tests that nodes wait for the others without a limit.)
+/// Starts three nodes in this order, each after the one before it has begun to wait.
 fn start_apart(order: [usize; 3]) {
     let [first, second, last] = order;
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::default());
     let tools = cluster.tools();
-    cluster.nodes[first].start();
-    cluster.nodes[first].wait_for_line(&["waiting for 2 of the 3"]);
-    cluster.nodes[second].start();
-    tools.create_topic("orders", 2, 2);
+    for index in [first, second] {
+        cluster.nodes[index].start();
+        cluster.nodes[index].wait_for_line(&["waiting for all 3"]);
+    }
+    cluster.start_nodes();
+    tools.create_topic("orders", 2, 3);
     let load = cluster.load("orders", 2);
-    load.wait_for_acks(2_000, WAIT_TIMEOUT);
-
-    cluster.nodes[last].start();
-    tools.create_topic("all-three", 2, 3);
-    tools.wait_until_in_sync("all-three", 3);
     load.wait_for_acks(200, WAIT_TIMEOUT);
     // The last node must be a voter, because it is one of the two that are left.
     cluster.nodes[last].wait_for_line(&["this controller votes"]);
     cluster.nodes[first].kill();
     tools.create_topic("of-the-last-two", 1, 2);
     cluster.nodes[first].start();
-    tools.wait_until_in_sync("all-three", 3);
+    tools.wait_until_in_sync("orders", 3);
     load.wait_for_acks(200, WAIT_TIMEOUT);
     load.stop_and_check();
 }
@@ -109,7 +105,7 @@ fn different_lists_of_voters_are_reported_and_their_order_does_not_matter() {
     assert!(cluster.tools().active_controller().is_err(), "no cluster is formed");
     cluster.nodes[1].kill();
     cluster.nodes[1].set("controller.quorum.voters", &list);
-    cluster.nodes[1].start();
+    cluster.start_nodes();
     cluster.tools().create_topic("orders", 1, 2);
 }
 

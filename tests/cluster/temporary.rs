@@ -146,8 +146,8 @@ fn a_cluster_with_a_late_node_survives_a_kill_as_soon_as_it_is_ready() {
     let late = || read("node-3/raftsman.pid")?.trim().parse::<u32>().ok();
     wait_until("node 3 to start", WAIT_TIMEOUT, || late().is_some());
     signal_process(late().unwrap(), Signal::STOP);
-    wait_until("the other nodes to form the cluster", WAIT_TIMEOUT, || {
-        read("node-1/raftsman.log").is_some_and(|log| log.contains("INFO ready"))
+    wait_until("the other nodes to wait or to form the cluster", WAIT_TIMEOUT, || {
+        read("node-1/raftsman.log").is_some_and(|log| log.contains("waiting for all 3") || log.contains("INFO ready"))
     });
     signal_process(late().unwrap(), Signal::CONT);
     let mut cluster = starting.join().unwrap();

@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, raftsman_binary, wait_until};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, ProcessNode, raftsman_binary};
 
-use super::{TOPIC, create_topic, produce, run, run_commands_of, stop, values, wait_for_health, wait_for_output};
+use super::{TOPIC, create_topic, produce, run, stop, values, wait_for_health, wait_for_output};
 
 const VOTERS: &str = "controller.quorum.voters";
 
@@ -49,7 +49,6 @@ fn one_node_grows_to_three_that_survive_its_loss() {
     cluster.tools().wait_until_in_sync(TOPIC, 1);
     assert!(!wait_for_health(cluster.node(1), true, &["only one copy", TOPIC]).contains("internal topics"));
     run(&cluster, "balance", &[&["--min-replication-factor", "3", "--execute"], &any_disk[..]].concat());
-    run_commands_of("scaling.md", "Grow from one node to three", &cluster);
     assert!(!wait_for_health(cluster.node(1), true, &["Failures it survives: 1"]).contains("only one copy"));
 
     cluster.kill_and_wait_until_missed(1, TOPIC);
@@ -59,28 +58,19 @@ fn one_node_grows_to_three_that_survive_its_loss() {
 }
 
 #[test]
-fn new_nodes_that_start_first_report_their_second_cluster_and_can_rejoin() {
+fn new_nodes_that_start_first_wait_for_the_existing_node() {
     let mut cluster = grown_configuration();
     cluster.nodes[1..].iter_mut().for_each(ProcessNode::start);
-    cluster.node(2).wait_for_line(&["WARN", "formed a cluster without"]);
-    wait_for_health(cluster.node(2), false, &["Missing: 1 at "]);
-    // A node exits if it tries to join the other cluster, and logs an error otherwise. Timing decides which node does.
-    cluster.nodes.iter_mut().for_each(ProcessNode::allow_to_end);
-    cluster.node(1).start();
-    wait_until("a node to report the other cluster", WAIT_TIMEOUT, || {
-        cluster.nodes.iter().any(|node| node.output().contains("belongs to cluster"))
-    });
-    cluster.node(1).kill();
-
-    for id in [2, 3] {
-        cluster.node(id).kill();
-        cluster.node(id).wipe();
-    }
-    cluster.node(1).start();
-    wait_for_health(cluster.node(1), false, &["Quorum: 1 of 3 voters"]);
+    let silent = format!("; node 1 at {} does not respond", controller_address(cluster.node(1)));
+    cluster.node(2).wait_for_line(&["waiting for all 3 controllers", &silent]);
     cluster.start_nodes();
     wait_for_health(cluster.node(2), true, &["3 of 3 voters"]);
     assert_eq!(values(&cluster), ["old"]);
+}
+
+fn controller_address(node: &ProcessNode) -> &str {
+    let listeners = node.setting("listeners").expect("a node has listeners");
+    listeners.split_once("CONTROLLER://").expect("it is a controller").1
 }
 
 /// Nodes that list all controllers as bootstrap servers, and the controllers as `id@host:port`.
@@ -127,14 +117,17 @@ fn initial_controllers_form_a_dynamic_quorum() {
     let (mut cluster, controllers) = dynamic_quorum(3);
     let flags = ["--initial-controllers", &controllers];
     format_and_start(cluster.node(3), &flags);
-    cluster.node(3).wait_for_line(&["waiting for 2 of the 3 controllers in --initial-controllers"]);
+    cluster.node(3).wait_for_line(&["waiting for all 3 controllers in --initial-controllers"]);
     format_and_start(cluster.node(2), &flags);
-    wait_for_health(cluster.node(2), false, &["Missing: 1 at "]);
+    cluster.node(2).wait_for_line(&["waiting for all 3 controllers", "node 1 at"]);
     format_and_start(cluster.node(1), &flags);
     wait_for_health(cluster.node(1), true, &["3 of 3 voters"]);
+    // The active controller cannot be unregistered.
+    let active = cluster.tools().active_controller().expect("the quorum is healthy");
+    let standby = if active == 3 { "2" } else { "3" };
     let removed =
-        run(&cluster, "kafka-metadata-quorum", &["remove-controller", "--controller-id", "1", "--unregister"]);
-    assert!(removed.contains("Unregistered KRaft controller 1"), "{removed}");
+        run(&cluster, "kafka-metadata-quorum", &["remove-controller", "--controller-id", standby, "--unregister"]);
+    assert!(removed.contains(&format!("Unregistered KRaft controller {standby}")), "{removed}");
     wait_for_health(cluster.node(1), true, &["2 of 2 voters"]);
     let unknown = cluster.tools().run("kafka-cluster", &["unregister-controller", "--id", "9"]);
     assert!(unknown.as_ref().is_err_and(|error| error.contains("not currently registered")), "{unknown:?}");

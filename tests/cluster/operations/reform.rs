@@ -125,8 +125,12 @@ fn the_messages_lead_out_of_a_new_cluster_that_two_wiped_nodes_have_formed() {
     let (mut cluster, _) = start_with_probes();
     write_records(&mut cluster);
     cluster.kill_all_at_once();
+    let voters = cluster.node(1).setting("controller.quorum.voters").expect("they are listed").to_owned();
     for node in &mut cluster.nodes[..2] {
         node.wipe();
+        // The wiped nodes would wait for the third.
+        node.set("controller.quorum.voters", voters.rsplit_once(',').expect("there are three").0);
+        node.write_settings_file();
         node.start();
     }
     create_on(&mut cluster, 1, "of-the-new-cluster");
@@ -139,6 +143,8 @@ fn the_messages_lead_out_of_a_new_cluster_that_two_wiped_nodes_have_formed() {
     for node in &mut cluster.nodes[..2] {
         node.kill();
         node.wipe();
+        node.set("controller.quorum.voters", &voters);
+        node.write_settings_file();
     }
     cluster.node(3).start();
     create_on(&mut cluster, 3, "after");

@@ -94,8 +94,11 @@ fn a_closed_cluster_does_not_come_up_open() {
 fn controllers_with_empty_directories_are_not_joined() {
     let mut cluster = kafkas_cluster(3);
     let before = files(&cluster.node(3).data());
+    let voters = cluster.node(1).setting("controller.quorum.voters").expect("they are listed").to_owned();
     for node in &mut cluster.nodes[..2] {
         node.wipe();
+        // Otherwise they wait for the third node, and form no cluster.
+        node.set("controller.quorum.voters", voters.rsplit_once(',').expect("there are three").0);
         node.start();
     }
     let said = cluster.node(3).start_expecting_failure();

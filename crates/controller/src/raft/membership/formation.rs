@@ -2,10 +2,11 @@
 //!
 //! The controller asks the other controllers to describe themselves. If one of them belongs to a cluster, this
 //! controller joins that cluster: the leader adds it as a learner, and makes it a voter if its `node.id` is in
-//! `controller.quorum.voters`. If instead a majority of the configured voters has empty logs, the voter with the lowest
-//! id among them becomes the candidate that forms the cluster.
+//! `controller.quorum.voters`. If instead all configured voters respond with empty logs, the voter with the lowest id
+//! becomes the candidate that forms the cluster. A majority is not enough, because a silent voter may have the data of
+//! an existing cluster.
 //!
-//! Two candidates that see different majorities must not form two clusters. Each voter with an empty log therefore
+//! Two candidates, such as one node before and after the loss of its disk, must not form two clusters. Each voter thus
 //! promises to form a cluster with only one candidate, and stores that promise durably. A candidate initializes the
 //! cluster only with promises from a majority, and makes its own promise last.
 
@@ -18,11 +19,10 @@ use raftsman_env::random::random;
 use raftsman_env::time::{Instant, timeout};
 use raftsman_net::overload::{extend, sleep};
 use raftsman_rpc::raft as pb;
-use raftsman_types::{BrokerId, Uuid, WaitLog};
+use raftsman_types::{Uuid, WaitLog};
 use tonic::Code;
 
 use super::Members;
-use super::majority::Majority;
 use super::node_ids::find_node_id_conflict;
 use super::wait_reason::WaitReason;
 use crate::raft::node::description::{ASK_TIMEOUT, Description};
@@ -43,7 +43,6 @@ const ADVISE_AFTER: Duration = Duration::from_secs(60);
 /// The state that a controller keeps between its attempts to join or form a cluster.
 #[derive(Debug)]
 pub(super) struct Search {
-    majority: Majority,
     drawn_cluster_id: Option<Arc<str>>,
     /// Why the last attempt to join failed.
     not_joined: Option<String>,
@@ -58,7 +57,6 @@ pub(super) struct Search {
 impl Search {
     pub fn new() -> Search {
         Search {
-            majority: Majority::default(),
             drawn_cluster_id: None,
             not_joined: None,
             is_admitted: false,
@@ -146,7 +144,7 @@ impl Members {
             if alone || self.node.address_book.initial_voters().len() == 1 {
                 self.check_never_joined()?;
             }
-            if self.node.address_book.earlier_life().is_none() && (alone || self.may_form(&others, search)) {
+            if self.node.address_book.earlier_life().is_none() && (alone || self.may_form(&others)) {
                 self.form(&others, configured, search).await?;
             }
         }
@@ -188,18 +186,12 @@ impl Members {
         wait_reason.sentence()
     }
 
-    /// Whether this controller should form the cluster now. A majority of the configured voters must be present with
-    /// empty logs, this controller must have the lowest ID among them, and the remaining voters must have had time to
-    /// start.
-    fn may_form(&self, others: &[Description], search: &mut Search) -> bool {
-        let own = self.node.address_book.own().node_id;
-        let candidates: Vec<BrokerId> = others
-            .iter()
-            .filter(|other| self.may_form_with(other))
-            .map(|other| other.node.node_id)
-            .chain(self.node.address_book.initial_voters().contains_key(&own).then_some(own))
-            .collect();
-        search.majority.may_form(own, &candidates, self.node.address_book.initial_voters().len(), Instant::now())
+    /// Whether this controller should form the cluster now. It must have the lowest ID of the configured voters, and
+    /// all others must be present with empty logs.
+    fn may_form(&self, others: &[Description]) -> bool {
+        let mut voters = self.node.address_book.initial_voters().keys();
+        voters.next() == Some(&self.node.address_book.own().node_id)
+            && voters.all(|id| others.iter().any(|other| other.node.node_id == *id && self.may_form_with(other)))
     }
 
     /// Whether this controller may form a cluster with `other`. Both must have the same voter list, because majorities
@@ -252,12 +244,6 @@ impl Members {
         members.insert(own_id, own);
         let count = members.len();
         match self.node.raft.initialize(members).await {
-            Ok(()) if count < self.node.address_book.initial_voters().len() => tracing::warn!(
-                %cluster_id,
-                voters = count,
-                "formed a cluster without some of the listed controllers. The cluster is new and empty: if an absent \
-                 controller already has data, stop this node and see `raftsman docs scaling two-clusters`"
-            ),
             Ok(()) => tracing::info!(%cluster_id, voters = count, "formed a cluster"),
             Err(error) => tracing::warn!(%error, "cannot form the cluster yet"),
         }

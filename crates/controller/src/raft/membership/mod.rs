@@ -1,6 +1,6 @@
 //! Manages which controllers belong to the quorum.
 //!
-//! `formation` finds or forms the cluster, with the pure rules of `majority` and `node_ids`. On the leader, `changes`
+//! `formation` finds or forms the cluster, with the pure rules of `node_ids`. On the leader, `changes`
 //! keeps the membership in line with the configuration, and `voters` handles requests
 //! to add or remove a voter. `features` collects the feature levels that the members support. `wait_reason` and
 //! `leaderless` tell the operator why there is no cluster or no leader, and `absent` finds configured controllers that
@@ -15,7 +15,6 @@ mod formation;
 pub(super) mod formation_tests;
 mod initial_users;
 mod leaderless;
-mod majority;
 mod node_ids;
 pub(super) mod reform;
 mod rejoin;

@@ -71,9 +71,16 @@ impl WaitReason<'_> {
                 ));
             }
         }
-        let needed = self.listed.len() / 2 + 1;
+        if let Some(other) = self.others.iter().find(|other| other.lost_log) {
+            return Some(format!(
+                "{} was in a cluster before, but has lost its metadata log: see that node's log. A new cluster is \
+                 never formed over existing data; {}",
+                name(other),
+                self.absent()
+            ));
+        }
         Some(format!(
-            "waiting for {needed} of the {} controllers in {source} to form a cluster; {}",
+            "waiting for all {} controllers in {source} to form a cluster; {}",
             self.listed.len(),
             self.absent()
         ))
@@ -192,12 +199,12 @@ mod tests {
 
     #[test]
     fn missing_controllers_are_named() {
-        says(&wait_reason(&[]), &["2 of the 3", "node 2 at host2:9093 and node 3 at host3:9093 do not respond"]);
+        says(&wait_reason(&[]), &["all 3", "node 2 at host2:9093 and node 3 at host3:9093 do not respond"]);
         says(&wait_reason(&[other(2)]), &["node 3 at host3:9093 does not respond"]);
         let promised = WaitReason { promised: Some(("new", 2)), ..wait_reason(&[]) };
         says(&promised, &["promised", "cluster new", "start it again"]);
         let others = [other(2)];
-        says(&WaitReason { promised: Some(("new", 2)), ..wait_reason(&others) }, &["2 of the 3", "node 3"]);
+        says(&WaitReason { promised: Some(("new", 2)), ..wait_reason(&others) }, &["all 3", "node 3"]);
     }
 
     #[test]
@@ -231,5 +238,7 @@ mod tests {
         let others = [other(2)];
         let lost = WaitReason { lost_log: Some("data/orders-0 is there"), ..wait_reason(&others) };
         says(&lost, &["data/orders-0 is there", "node 3 at host3:9093", "A new cluster is never formed"]);
+        let others = [Description { lost_log: true, ..other(2) }, other(3)];
+        says(&wait_reason(&others), &["node 2 at host2:9093 was in a cluster before"]);
     }
 }

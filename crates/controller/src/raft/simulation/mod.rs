@@ -131,6 +131,33 @@ fn a_voter_with_an_empty_or_outdated_disk_rejoins() {
 
 #[test]
 #[ignore = "slow"]
+fn empty_voters_form_no_second_cluster_while_a_member_is_silent() {
+    for_each_seed(SEEDS, async || {
+        let mut cluster = formed_cluster().await;
+        let member = cluster.choose_victim();
+        let others = Vec::from_iter(cluster.ids().into_iter().filter(|id| *id != member));
+        let disks = Vec::from_iter(others.iter().map(|id| {
+            cluster.kill(*id);
+            (*id, cluster.disks[id].copy())
+        }));
+        cluster.inject(choose(&[Fault::Kill, Fault::PowerCut, Fault::Pause, Fault::Isolation]), member);
+        for id in &others {
+            cluster.replace_disk(*id, Disk::empty());
+            cluster.start(*id).await;
+            sleep(millis(0..600)).await;
+        }
+        sleep(millis(5000..20_000)).await;
+        for id in &others {
+            assert!(cluster.running[id].node.state().members.is_empty(), "{}", cluster.describe());
+        }
+        disks.into_iter().for_each(|(id, disk)| cluster.replace_disk(id, disk));
+        cluster.repair().await;
+        cluster.expect_recovery().await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
 fn starved_controllers_keep_their_leader() {
     // Without extended timeouts, a third of the seeds still keep their leader.
     for_each_seed(0..8, async || {
