@@ -38,7 +38,7 @@ RUN touch crates/*/src/*.rs \
 
 FROM scratch
 COPY --from=build /image /
-ENV PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman \
+ENV PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman container=oci \
     RAFTSMAN_READY_MESSAGE="Kafka Server started, [KafkaServer id=1] started, Transitioning from RECOVERY to RUNNING"
 VOLUME /var/lib/raftsman
 EXPOSE 9092

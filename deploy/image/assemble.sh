@@ -106,12 +106,13 @@ mkdir -p "$config/kraft"
 tr -d '\r' <"$here/server.properties" >"$config/server.properties"
 sed 's/=broker,controller/=broker/; s/^node.id=1/node.id=2/; s#,CONTROLLER://:9093##; s/combined/broker/' \
     "$config/server.properties" >"$config/broker.properties"
-printf '%s.replication.factor=1\n' offsets.topic transaction.state.log >>"$config/broker.properties"
 sed 's/=broker,/=/; s#PLAINTEXT://:9092,##; /^advertised/d; /^inter.broker/d; s/combined/controller/' \
     "$config/server.properties" >"$config/controller.properties"
 for name in server broker controller; do
     sed 's/bootstrap.servers=/voters=1@/' "$config/$name.properties" >"$config/kraft/$name.properties"
 done
+# A bootstrap server does not tell the size of the cluster, which may have only this broker.
+printf '%s.replication.factor=1\n' offsets.topic transaction.state.log >>"$config/broker.properties"
 for name in producer consumer; do echo bootstrap.servers=localhost:9092 >"$config/$name.properties"; done
 # Scripts for Confluent's image name this file. The settings are in the variables.
 : >"$image/etc/kafka/kafka.properties"

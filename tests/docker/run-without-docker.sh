@@ -11,7 +11,7 @@ while [ "$1" = --volume ]; do
   mount --bind "$2" "$root$3"
   shift 3
 done
-variables=(PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman)
+variables=(PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin KAFKA_LOG_DIRS=/var/lib/raftsman container=oci)
 while [[ $1 == *=* ]]; do
   variables+=("$1")
   shift

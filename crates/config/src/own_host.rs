@@ -1,6 +1,7 @@
-//! The hosts that a node advertises for listeners without an entry in `advertised.listeners`.
+//! The hosts that a node advertises for listeners without an entry in `advertised.listeners`, and those that it
+//! binds without `listeners`.
 
-use std::net::ToSocketAddrs;
+use std::net::{Ipv4Addr, ToSocketAddrs};
 
 use raftsman_net::SecurityProtocol;
 use raftsman_net::listener::ListeningSocket;
@@ -57,6 +58,27 @@ pub(super) fn name_listeners(listeners: &mut ListenerMap, settings: &Settings, q
         let may_need_localhost = has_tls(&endpoint.name) && quorum.hosts().count() == 1;
         if !may_need_localhost && let Some(name) = own_name() {
             endpoint.host = name;
+        }
+    }
+}
+
+/// Moves each default client listener to loopback if it is advertised there. Not for containers, whose published ports
+/// arrive on another interface.
+pub(super) fn restrict_to_loopback(listeners: &mut ListenerMap, settings: &Settings, quorum: &Quorum) {
+    if settings.is_given(node::LISTENERS) || settings.is_given(node::HOST_NAME) {
+        return;
+    }
+    // For these nodes, an assumed `localhost` only stands in for the name that other machines use.
+    let expects_remote_clients = settings.has_file() || quorum.hosts().any(|it| !is_loopback(it) && !is_wildcard(it));
+    for (bound, advertised) in listeners.broker.iter_mut().zip(&listeners.advertised) {
+        let is_assumed = listeners.automatic_hosts.contains_key(&bound.name);
+        if !advertised.is_loopback() || (is_assumed && expects_remote_clients) {
+            continue;
+        }
+        let address = advertised.host.parse().unwrap_or(Ipv4Addr::LOCALHOST);
+        bound.host = address.to_string();
+        if address == Ipv4Addr::LOCALHOST && !listeners.is_ipv4_only {
+            listeners.on_ipv6_loopback.push(bound.name.clone());
         }
     }
 }

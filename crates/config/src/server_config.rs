@@ -4,7 +4,8 @@ use raftsman_metadata::AuthorizerSettings;
 use raftsman_settings::{Setting, node};
 
 use super::console::ConsoleConfig;
-use super::input::{ConfigError, Settings, Warning};
+use super::default_directory::default_directory;
+use super::input::{ConfigError, Settings, Variables, Warning, is_container};
 use super::listeners::{
     self, CONSOLE, Endpoint, ListenerMap, ListenerRoles, PROXY, REGISTRY, VoterAddress, parse_host_port,
 };
@@ -12,9 +13,6 @@ use super::quorum::Quorum;
 use super::rest::RestListener;
 use super::{BearerToken, ProxyOptions};
 use super::{authorizer, own_cluster, own_host};
-
-/// The data directory of a node that is started without a file, relative to the working directory.
-pub const DEFAULT_DATA_DIRECTORY: &str = "raftsman-data/single";
 
 /// The value of `process.roles`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,23 +76,23 @@ impl ServerConfig {
         overrides: &[(String, String)],
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<(ServerConfig, Vec<Warning>), ConfigError> {
-        let (settings, mut warnings) = Settings::gather(path, overrides, env)?;
+        let env: Variables = env.collect();
+        let (settings, mut warnings) = Settings::gather(path, overrides, env.clone().into_iter())?;
         crate::misspellings::check(&settings)?;
-        let config = ServerConfig::derive(settings, &mut warnings)?;
+        let config = ServerConfig::derive(settings, &env, &mut warnings)?;
         Ok((config, warnings))
     }
 
-    fn derive(settings: Settings, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
+    fn derive(settings: Settings, env: &Variables, warnings: &mut Vec<Warning>) -> Result<ServerConfig, ConfigError> {
         let named = settings.list(node::PROCESS_ROLES);
         let roles = Roles { broker: named.contains(&"broker"), controller: named.contains(&"controller") };
         let node_id = node_id(&settings)?;
-        let log_dirs = log_dirs(&settings)?;
+        let log_dirs = log_dirs(&settings, env, warnings)?;
         let metadata_log_dir = metadata_log_dir(&settings, &log_dirs)?;
         let wanted = ListenerRoles { broker: roles.broker, controller: roles.controller };
         let mut listeners = ListenerMap::derive(
             &settings,
             wanted,
-            listeners::has_earlier_data(log_dirs.iter().chain([&metadata_log_dir])),
             |is_requested| own_host::default_host(&settings, is_requested),
             warnings,
         )?;
@@ -102,6 +100,9 @@ impl ServerConfig {
         let own = listeners.controller.as_ref().zip(listeners.controller_advertised.as_ref());
         let quorum = Quorum::derive(&settings, node_id, roles.controller, own, &metadata_log_dir)?;
         own_host::name_listeners(&mut listeners, &settings, &quorum, node_id);
+        if !is_container(env) {
+            own_host::restrict_to_loopback(&mut listeners, &settings, &quorum);
+        }
         let alone = matches!(quorum.voters.as_slice(), [only] if only.node_id == node_id) && roles.controller;
         let fitting =
             quorum.replication_factor(node_id, |host, port| own_host::is_own_controller(&listeners, host, port));
@@ -237,10 +238,10 @@ fn node_id(settings: &Settings) -> Result<i32, ConfigError> {
     }
 }
 
-fn log_dirs(settings: &Settings) -> Result<Vec<PathBuf>, ConfigError> {
+fn log_dirs(settings: &Settings, env: &Variables, warnings: &mut Vec<Warning>) -> Result<Vec<PathBuf>, ConfigError> {
     let key = if settings.is_given(node::LOG_DIRS) { node::LOG_DIRS } else { node::LOG_DIR };
-    if !settings.has_file() && !settings.is_given(key) {
-        return Ok(vec![PathBuf::from(DEFAULT_DATA_DIRECTORY)]);
+    if !settings.is_given(key) {
+        return Ok(vec![default_directory(settings, env, warnings)?]);
     }
     let dirs = settings.list(key).into_iter().map(|path| local_path(settings, key, path));
     let dirs = dirs.collect::<Result<Vec<PathBuf>, ConfigError>>()?;

@@ -2,9 +2,10 @@
 //! immediately.
 
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
-use raftsman_config::{ControllerBinding, Endpoint, ListenerMap, ServerConfig, mark_restricted_binding};
+use raftsman_broker::BoundListener;
+use raftsman_config::{ControllerBinding, Endpoint, ListenerMap};
 use raftsman_net::listener::ListeningSocket;
 
 /// Why a listener cannot be opened.
@@ -61,20 +62,18 @@ pub fn bind(listeners: &ListenerMap, listener: &Endpoint) -> Result<ListeningSoc
     bind_endpoint(fallback, listeners.is_ipv4_only)
 }
 
-/// Marks the data directories, so that the next startup does not mistake them for those of a release before 0.3.0.
-pub fn remember_binding(config: &ServerConfig) {
-    if !matches!(config.listeners.controller_binding, ControllerBinding::Added { .. }) {
-        return;
-    }
-    for directory in config.directories() {
-        if let Err(error) = mark_restricted_binding(&directory) {
-            tracing::warn!(
-                "cannot write to {}: {error}. Set listeners, or the next start may open the controller listener on \
-                 all interfaces",
-                directory.display()
-            );
-        }
-    }
+/// The second sockets of [`ListenerMap::on_ipv6_loopback`]. Like a wildcard listener, such a listener serves only IPv4 if
+/// the machine has no IPv6.
+pub fn bind_ipv6_loopback(listeners: &ListenerMap, bound: &[BoundListener]) -> Vec<BoundListener> {
+    let second = |first: &BoundListener| {
+        let port = first.listener.local_addr()?.port();
+        let listener = ListeningSocket::bind_address((Ipv6Addr::LOCALHOST, port).into())?;
+        io::Result::Ok(BoundListener { name: first.name.clone(), listener })
+    };
+    let wanted = bound.iter().filter(|it| listeners.on_ipv6_loopback.iter().any(|name| **name == *it.name));
+    wanted
+        .filter_map(|it| second(it).inspect_err(|error| tracing::debug!("{} is not on ::1: {error}", it.name)).ok())
+        .collect()
 }
 
 fn bind_endpoint(listener: &Endpoint, is_ipv4_only: bool) -> Result<ListeningSocket, BindError> {
@@ -90,6 +89,8 @@ fn bind_endpoint(listener: &Endpoint, is_ipv4_only: bool) -> Result<ListeningSoc
 
 #[cfg(test)]
 mod tests {
+    use raftsman_config::ServerConfig;
+
     use super::*;
 
     fn bind_text(text: &str) -> Result<ListeningSocket, BindError> {
@@ -113,21 +114,21 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_keeps_its_binding_after_it_has_joined() {
-        let directory = tempfile::tempdir().unwrap();
-        let overrides = [("log.dirs".to_owned(), directory.path().display().to_string())];
-        let load = || ServerConfig::load(None, &overrides, std::iter::empty()).unwrap().0;
-        let first = load();
-        std::fs::write(directory.path().join("meta.properties"), "raftsman.joined=true\n").unwrap();
-        remember_binding(&load());
-        assert_eq!(load().listeners.controller_binding, ControllerBinding::Inherited);
-        remember_binding(&first);
-        assert_eq!(load().listeners, first.listeners);
+    fn the_default_listener_is_on_both_loopback_addresses() {
+        let map = listeners(&[("KAFKA_PORT", "0")]);
+        let first = BoundListener { name: "PLAINTEXT".into(), listener: bind(&map, &map.broker[0]).unwrap() };
+        let address = first.listener.local_addr().unwrap();
+        assert_eq!(address.ip(), Ipv4Addr::LOCALHOST);
+        let _second = bind_ipv6_loopback(&map, std::slice::from_ref(&first));
+        let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
+        assert_eq!(std::net::TcpStream::connect(("::1", address.port())).is_ok(), has_ipv6);
     }
 
     #[test]
     fn the_jvm_option_for_ipv4_keeps_ipv6_closed() {
-        let map = listeners(&[("KAFKA_PORT", "0"), ("KAFKA_OPTS", "-Djava.net.preferIPv4Stack=true")]);
+        let ipv4_only = ("KAFKA_OPTS", "-Djava.net.preferIPv4Stack=true");
+        assert!(listeners(&[ipv4_only]).on_ipv6_loopback.is_empty());
+        let map = listeners(&[("KAFKA_LISTENERS", "PLAINTEXT://:0"), ipv4_only]);
         assert!(bind(&map, &map.broker[0]).unwrap().local_addr().unwrap().is_ipv4());
     }
 

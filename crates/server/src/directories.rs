@@ -18,6 +18,7 @@ use raftsman_types::{BrokerId, DirectoryId, Uuid};
 
 use crate::layout::METADATA_DIRECTORY;
 use crate::links::{self, LinkError};
+use crate::mount_points::{NotMounted, require_mounted};
 use crate::network::{Machine, open_log_files};
 
 /// Why a data directory cannot be used. Each message is one line that says what to do.
@@ -28,6 +29,8 @@ pub enum DirectoriesError {
     Unusable { path: PathBuf, error: DirectoryError },
     #[error("{path} is not a directory: correct log.dirs or metadata.log.dir, or mount the disk", path = path.display())]
     NotDirectory { path: PathBuf },
+    #[error(transparent)]
+    NotMounted(#[from] NotMounted),
     /// `meta.properties` is corrupt.
     #[error(
         "{reason}, so the owner of this directory is unknown: restore the file from a backup, or move the directory's content \
@@ -107,6 +110,7 @@ impl DirectoriesError {
         match self {
             DirectoriesError::Unusable { .. }
             | DirectoriesError::NotDirectory { .. }
+            | DirectoriesError::NotMounted(_)
             | DirectoriesError::Corrupt { .. }
             | DirectoriesError::Restorable { .. }
             | DirectoriesError::Unclaimed { .. } => true,
@@ -201,7 +205,7 @@ impl Directories {
         let mut failures = Vec::new();
         let alone = metadata_log_dir.filter(|path| !log_dirs.iter().any(|other| other == path));
         for path in log_dirs.iter().map(PathBuf::as_path).chain(alone) {
-            match add(&mut directories, path) {
+            match require_mounted(path).map_err(DirectoriesError::from).and_then(|()| add(&mut directories, path)) {
                 Ok(()) => {}
                 Err(error) if error.is_failure() && metadata_log_dir != Some(path) => failures.push((path, error)),
                 Err(error) => return Err(error),
@@ -431,6 +435,7 @@ pub(crate) fn check_metadata_location(log_dirs: &[PathBuf], configured: &Path) -
 
 /// Atomically writes a file that `kafka-storage format` leaves for the first startup. Returns its path.
 pub(crate) fn write_format_file(directory: &Path, name: &str, mode: u32, lines: &[String]) -> io::Result<PathBuf> {
+    require_mounted(directory).map_err(io::Error::other)?;
     create_durably(&RealFs::new(), directory).map_err(io::Error::other)?;
     let path = directory.join(name);
     let temporary = path.with_extension("tmp");

@@ -45,6 +45,7 @@ pub use bind::BindError;
 pub use check::{MachineCheck, check_machine, check_settings};
 pub use directories::DirectoriesError;
 pub use initial_controllers::store_initial_controllers;
+pub use mount_points::{MountTable, NotMounted};
 pub use panics::end_process_at_panics;
 pub use raftsman_broker::BoundListener;
 pub use raftsman_config::{ConfigError, ServerConfig, Warning};

@@ -1,15 +1,17 @@
-//! Warns of data directories whose disks are probably not mounted. A node formats an empty mount point like a new disk,
-//! and a single node then starts a new, empty cluster.
+//! Detects data directories whose disks are not mounted. What a node writes there disappears when the disk is mounted.
+//!
+//! A directory below a mount point that the system lists is not used. An empty mount point that nothing lists cannot
+//! be told from a new disk, so it causes only a warning.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_conditions::table::NOT_MOUNTED;
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::ServerConfig;
+use raftsman_env::process::substitute;
 use raftsman_settings::node::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 
 use crate::links;
@@ -19,18 +21,65 @@ use crate::platform::mounts;
 const MIN_MOUNT_POINT_AGE: Duration = Duration::from_secs(3600);
 const SUSPICION_DURATION: Duration = Duration::from_secs(600);
 
-/// Call this before the directories are formatted.
-pub(crate) fn watch(conditions: &NodeConditions, config: &ServerConfig) {
-    let node = config.node_id;
-    let directories = Arc::new(Vec::from_iter(config.directories().iter().map(|path| links::resolve(path))));
-    let listed = check_fstab(node, &directories);
-    listed.iter().for_each(|condition| tracing::warn!("{}", condition.message));
-    if !listed.is_empty() {
-        // The closure owns a reference to the paths, so that the check stays registered as long as the node runs.
-        let paths = directories.clone();
-        conditions.watch_blocking("its mounts", &directories, move |_| check_fstab(node, &paths));
+/// A data directory below a mount point that the system lists, but has not mounted.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "data directory {} is in {}, which {} lists, but which is not mounted: mount it, or remove that entry if the data \
+     belongs on the underlying file system",
+    directory.display(), entry.point.display(), entry.source.display()
+)]
+pub struct NotMounted {
+    directory: PathBuf,
+    entry: ListedMount,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct ListedMount {
+    point: PathBuf,
+    /// The file that lists the mount point.
+    source: PathBuf,
+}
+
+/// The mount points that a machine lists, and those that it has mounted.
+#[derive(Debug, Clone)]
+pub struct MountTable {
+    listed: Vec<ListedMount>,
+    mounted: Vec<PathBuf>,
+}
+
+impl MountTable {
+    /// The table of a simulated machine.
+    pub fn new(mounted: Vec<PathBuf>, unmounted: &[PathBuf]) -> MountTable {
+        let listed = unmounted.iter().map(|point| ListedMount { point: point.clone(), source: "/etc/fstab".into() });
+        MountTable { listed: listed.collect(), mounted }
     }
-    if !may_form_cluster_alone(config) {
+
+    /// `etc` is the system's configuration directory, and `mounts` has the format of `fstab`.
+    fn read(etc: &Path, mounts: &str) -> MountTable {
+        MountTable { listed: listed_mounts(etc), mounted: entries(mounts).map(|(point, _)| point).collect() }
+    }
+
+    /// The listed mount point that contains `directory`, if nothing is mounted there or on the way down to `directory`.
+    fn unmounted(&self, directory: &Path) -> Option<&ListedMount> {
+        let mut unmounted = directory.ancestors().take_while(|path| self.mounted.iter().all(|point| point != path));
+        unmounted.find_map(|path| self.listed.iter().find(|entry| entry.point == path))
+    }
+}
+
+/// Also rejects a formatted directory, because that is usually an outdated copy which the mounted disk hides.
+pub(crate) fn require_mounted(directory: &Path) -> Result<(), NotMounted> {
+    let table = substitute::<MountTable>().or_else(|| Some(MountTable::read(Path::new("/etc"), &mounts()?)));
+    match table.as_ref().and_then(|table| table.unmounted(&links::resolve(directory))) {
+        Some(entry) => Err(NotMounted { directory: directory.to_owned(), entry: entry.clone() }),
+        None => Ok(()),
+    }
+}
+
+/// Warns if a single node is about to form a new cluster in an empty directory. Call this before the directories are
+/// formatted.
+pub(crate) fn warn_of_empty_start(conditions: &NodeConditions, config: &ServerConfig) {
+    let node = config.node_id;
+    if !may_form_cluster_alone(config) || require_mounted(&config.metadata_log_dir).is_err() {
         return;
     }
     let directory = links::resolve(&config.metadata_log_dir);
@@ -40,7 +89,7 @@ pub(crate) fn watch(conditions: &NodeConditions, config: &ServerConfig) {
     let is_suspect = config.metadata_log_dir.is_absolute()
         && looks_like_mount_point(empty)
         && !mounts().is_some_and(|mounts| is_container(&mounts));
-    if is_suspect && listed.is_empty() {
+    if is_suspect {
         let message = format!("{started}, which looks like a mount point without its disk");
         conditions.raise_for(SUSPICION_DURATION, "", Condition::new(&NOT_MOUNTED, message));
     }
@@ -56,15 +105,38 @@ fn may_form_cluster_alone(config: &ServerConfig) -> bool {
         && !config.directories().iter().any(|directory| directory.join("meta.properties").exists())
 }
 
-fn check_fstab(node: i32, directories: &[PathBuf]) -> Vec<Condition> {
-    let Some((fstab, mounts)) = fs::read_to_string("/etc/fstab").ok().zip(mounts()) else { return Vec::new() };
-    let expected = Vec::from_iter(expected_mounts(&fstab).map(|point| links::resolve(&point)));
-    let check = |directory: &PathBuf| {
-        let point = unmounted(directory, &expected, &mounts)?.display();
-        let message = format!("{} of node {node} is in {point}, which /etc/fstab lists", directory.display());
-        Some(Condition::new(&NOT_MOUNTED, format!("{message}, but which is not mounted")))
+/// The disks in `fstab` and in the enabled mount units of systemd, below the configuration directory `etc`.
+fn listed_mounts(etc: &Path) -> Vec<ListedMount> {
+    let mut listed = Vec::new();
+    let mut add = |point: &Path, kind: &str, source: &Path| {
+        if point.is_absolute() && point.parent().is_some() && !matches!(kind, "tmpfs" | "ignore") {
+            listed.push(ListedMount { point: links::resolve(point), source: source.to_owned() });
+        }
     };
-    directories.iter().filter_map(check).collect()
+    let fstab = etc.join("fstab");
+    for (point, kind) in entries(&fs::read_to_string(&fstab).unwrap_or_default()) {
+        add(&point, kind, &fstab);
+    }
+    for path in enabled_mount_units(&etc.join("systemd/system")) {
+        let unit = fs::read_to_string(&path).unwrap_or_default();
+        add(Path::new(unit_value(&unit, "Where")), unit_value(&unit, "Type"), &path);
+    }
+    listed
+}
+
+/// `systemctl enable` links a unit into the directory `NAME.wants` or `NAME.requires`.
+fn enabled_mount_units(units: &Path) -> impl Iterator<Item = PathBuf> {
+    let with_extension = |directory: &Path, extensions: &'static [&str]| {
+        let paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+        paths.filter(move |path| extensions.iter().any(|wanted| path.extension().is_some_and(|it| it == *wanted)))
+    };
+    with_extension(units, &["wants", "requires"]).flat_map(move |directory| with_extension(&directory, &["mount"]))
+}
+
+/// The last value of a key in a systemd unit, or an empty string.
+fn unit_value<'a>(unit: &'a str, key: &str) -> &'a str {
+    let mut pairs = unit.lines().filter_map(|line| line.split_once('='));
+    pairs.rfind(|(name, _)| name.trim() == key).map_or("", |(_, value)| value.trim())
 }
 
 /// The mount points and file system types in the format of `/etc/fstab`.
@@ -73,17 +145,6 @@ fn entries(table: &str) -> impl Iterator<Item = (PathBuf, &str)> {
         let mut fields = line.split_whitespace().skip(1);
         Some((PathBuf::from(fields.next()?.replace("\\040", " ")), fields.next()?))
     })
-}
-
-fn expected_mounts(fstab: &str) -> impl Iterator<Item = PathBuf> {
-    let is_disk = |(point, kind): &(PathBuf, &str)| point.is_absolute() && point.parent().is_some() && *kind != "tmpfs";
-    entries(fstab).filter(is_disk).map(|(point, _)| point)
-}
-
-/// The expected mount point that contains `directory`, if nothing is mounted there or on the way down to `directory`.
-fn unmounted<'a>(directory: &'a Path, expected: &[PathBuf], mounts: &str) -> Option<&'a Path> {
-    let mut unmounted = directory.ancestors().take_while(|path| entries(mounts).all(|(point, _)| point != *path));
-    unmounted.find(|path| expected.iter().any(|point| point == path))
 }
 
 /// Whether the node runs in a container. The data directory of a container image is also old and empty, so it would be
@@ -112,13 +173,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_directory_below_an_unmounted_entry_of_fstab_is_found() {
-        let fstab = "# /dev/a /old ext4\n/dev/b / ext4\n/dev/c /my\\040disk/ xfs nofail\n/dev/d /srv xfs\nx /tmp tmpfs";
-        let expected = Vec::from_iter(expected_mounts(fstab));
+    fn a_directory_below_a_listed_and_unmounted_disk_is_found() {
+        let etc = tempfile::tempdir().unwrap();
+        let units = etc.path().join("systemd/system");
+        fs::create_dir_all(units.join("local-fs.target.wants")).unwrap();
+        let fstab = "# /dev/a /old ext4\n/dev/b / ext4\n/dev/c /my\\040disk/ xfs nofail\n/dev/d /srv xfs\nx /ram tmpfs";
+        fs::write(etc.path().join("fstab"), fstab).unwrap();
+        fs::write(units.join("disabled.mount"), "[Mount]\nWhere=/disabled\n").unwrap();
+        let enabled = units.join("local-fs.target.wants/enabled.mount");
+        fs::write(&enabled, "[Mount]\n#Where=/old\nWhere = /enabled\nType=xfs\n").unwrap();
         let mounts = "/dev/b / ext4 rw 0 0\n/dev/d /srv xfs rw 0 0\n/dev/e /my\\040disk/inner xfs rw 0 0";
-        let find = |directory| unmounted(Path::new(directory), &expected, mounts);
-        assert_eq!(find("/my disk/data"), Some(Path::new("/my disk")));
-        assert_eq!(["/srv/data", "/old/data", "/tmp/data", "/my disk/inner/data"].map(find), [None; 4]);
+        let table = MountTable::read(etc.path(), mounts);
+        let find = |directory: &str| table.unmounted(Path::new(directory)).cloned();
+        let in_fstab = ListedMount { point: "/my disk".into(), source: etc.path().join("fstab") };
+        assert_eq!(find("/my disk/data"), Some(in_fstab));
+        assert_eq!(find("/enabled"), Some(ListedMount { point: "/enabled".into(), source: enabled }));
+        for directory in ["/srv/data", "/old/data", "/ram/data", "/my disk/inner/data", "/disabled/data", "/enabled2"] {
+            assert_eq!(find(directory), None, "{directory}");
+        }
         assert!(!is_container(mounts) && is_container("overlay / overlay rw 0 0"));
     }
 

@@ -13,7 +13,7 @@ use raftsman_metadata::MetadataImage;
 use raftsman_net::OptionalCalls;
 use tokio::sync::{oneshot, watch};
 
-use crate::bind::{BindError, bind, remember_binding};
+use crate::bind::{BindError, bind, bind_ipv6_loopback};
 use crate::directories::{Directories, DirectoriesError, used_directories};
 use crate::memory::{check_budgets, memory_limit};
 use crate::network::{check_open_files, raise_open_files, thread_warning};
@@ -66,6 +66,7 @@ impl Server {
             .iter()
             .map(|socket| Ok((socket.name.to_string(), socket.listener.local_addr()?)))
             .collect::<Result<Vec<_>, std::io::Error>>()?;
+        sockets.extend(bind_ipv6_loopback(&config.listeners, &sockets));
         fill_in_controller_port(&mut config, &addresses);
         if let Some(from_kafka) = from_kafka {
             let is_controllers = |name: &str| config.listeners.controller.as_ref().is_some_and(|it| it.name == name);
@@ -74,9 +75,8 @@ impl Server {
         }
         let security = NodeSecurity::load(&config)?;
         let conditions = NodeConditions::default();
-        crate::mount_points::watch(&conditions, &config);
+        crate::mount_points::warn_of_empty_start(&conditions, &config);
         let mut directories = prepare_directories(&config)?;
-        remember_binding(&config);
         crate::heap::start_trimming();
         let controller = start_controller(&config, &security, &directories, &conditions, &mut sockets)?;
         let broker = match config.roles.broker {

@@ -33,6 +33,8 @@ pub(super) fn package(product: &Product, scratch: &Path) -> io::Result<Vec<u8>> 
     let variables = [
         "PATH=/usr/local/bin:/opt/kafka/bin:/usr/bin:/bin:/usr/sbin",
         "KAFKA_LOG_DIRS=/var/lib/raftsman",
+        // Makes the default listener bind all interfaces under any container engine.
+        "container=oci",
         // Testcontainers and scripts wait for one of these lines of Kafka's log.
         "RAFTSMAN_READY_MESSAGE=Kafka Server started, [KafkaServer id=1] started, Transitioning from RECOVERY to RUNNING",
     ];

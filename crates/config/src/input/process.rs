@@ -9,9 +9,27 @@ use raftsman_settings::syntax::encoding::decode;
 /// Environment variables by name.
 pub type Variables = BTreeMap<String, String>;
 
+/// By systemd's convention, this variable is set in a container.
+const CONTAINER: &str = "container";
+
 /// The environment of this process, without variables that are not UTF-8.
 pub fn process_environment() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+}
+
+/// Like [`process_environment`], but with the variable `container` also where the container engine leaves it out. If
+/// the process has that variable, even with an empty value, it is kept.
+pub fn node_environment() -> impl Iterator<Item = (String, String)> {
+    let mut variables: Variables = process_environment().collect();
+    let has_marker = ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists());
+    if has_marker || variables.contains_key("KUBERNETES_SERVICE_HOST") {
+        variables.entry(CONTAINER.to_owned()).or_insert_with(|| "oci".to_owned());
+    }
+    variables.into_iter()
+}
+
+pub fn is_container(variables: &Variables) -> bool {
+    variables.get(CONTAINER).is_some_and(|engine| !engine.is_empty())
 }
 
 /// Reads a text file and detects its encoding.

@@ -50,7 +50,7 @@ pub(super) fn controller_listener(
 }
 
 /// The first port from `CONTROLLER_PORT` that no client listener uses.
-pub(super) fn controller_port(clients: &[Endpoint]) -> u16 {
+fn controller_port(clients: &[Endpoint]) -> u16 {
     (CONTROLLER_PORT..).find(|port| clients.iter().all(|listener| listener.port != *port)).unwrap_or(CONTROLLER_PORT)
 }
 

@@ -19,7 +19,6 @@ impl ListenerMap {
     pub(crate) fn derive(
         settings: &Settings,
         roles: ListenerRoles,
-        has_earlier_data: bool,
         own_host: impl Fn(bool) -> String,
         warnings: &mut Vec<Warning>,
     ) -> Result<ListenerMap, ConfigError> {
@@ -63,6 +62,7 @@ impl ListenerMap {
             broker: brokers,
             advertised,
             automatic_hosts: own_host.automatic().iter().map(|name| (name.clone(), None)).collect(),
+            on_ipv6_loopback: Vec::new(),
             protocols,
             inter_broker,
             of_controllers,
@@ -76,11 +76,6 @@ impl ListenerMap {
         };
         let Some(added) = added else { return Ok(map) };
         let may_widen = map.may_widen(settings, &added)?;
-        if may_widen && has_earlier_data {
-            let inherited = Endpoint { host: String::new(), port: defaults::controller_port(&map.broker), ..added };
-            let advertised = controller_endpoint(&inherited, &configured, &mut own_host);
-            return Ok(map.inherit(inherited, advertised, warnings));
-        }
         let fallback = (may_widen && !added.is_loopback()).then_some(Endpoint { host: String::new(), ..added });
         Ok(ListenerMap { controller_binding: ControllerBinding::Added { fallback }, ..map })
     }
@@ -91,23 +86,6 @@ impl ListenerMap {
             || LegacyAddress::bound(settings, &mut Vec::new())?.host.is_some()
             || (is_secured(settings, self)? && !authenticates(settings, self, &added.name)?);
         Ok(!is_restricted)
-    }
-
-    fn inherit(self, listener: Endpoint, advertised: Endpoint, warnings: &mut Vec<Warning>) -> ListenerMap {
-        let restricted = Endpoint { host: "127.0.0.1".to_owned(), ..listener.clone() };
-        let all: Vec<String> = self.broker.iter().chain([&restricted]).map(ToString::to_string).collect();
-        warnings.push(Warning::Assumed(format!(
-            "listeners is not set and the data is from before 0.3.0, so {listener} stays on all interfaces. To \
-             restrict it, set listeners={}, with this node's own address instead of 127.0.0.1 if other nodes \
-             connect to it",
-            all.join(",")
-        )));
-        ListenerMap {
-            controller: Some(listener),
-            controller_advertised: Some(advertised),
-            controller_binding: ControllerBinding::Inherited,
-            ..self
-        }
     }
 }
 

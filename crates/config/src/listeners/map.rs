@@ -16,6 +16,8 @@ pub struct ListenerMap {
     /// The listeners whose advertised host depends on the client, because none is configured. The value is this
     /// node's name for clients in an attached network. Without one, they get the address that they connected to.
     pub automatic_hosts: BTreeMap<String, Option<String>>,
+    /// The default listeners on 127.0.0.1 that also bind `::1`, because many clients resolve `localhost` to that.
+    pub on_ipv6_loopback: Vec<String>,
     /// Has a valid entry for each listener in [`ListenerMap::used`].
     pub protocols: Protocols,
     /// The name of the listener that other brokers connect to.
@@ -42,8 +44,6 @@ pub enum ControllerBinding {
     /// those cases the node binds `fallback`, which is set only if it grants no access that the node's other
     /// listeners deny.
     Added { fallback: Option<Endpoint> },
-    /// The node added the listener on all interfaces, like the release that wrote the node's data.
-    Inherited,
 }
 
 /// The roles of the node whose listeners are derived.

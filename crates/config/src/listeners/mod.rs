@@ -9,7 +9,6 @@ mod map;
 mod protocols;
 mod sasl;
 mod tls;
-mod upgrade;
 mod warnings;
 
 pub(super) use authentication::{is_secured, unauthenticated};
@@ -24,6 +23,4 @@ pub(super) use sasl::sasl_settings;
 pub use sasl::{NodeTraffic, auth, is_generated, sasl_differences, sasl_server, trial_credentials};
 pub(super) use tls::check_effect;
 pub use tls::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
-pub(crate) use upgrade::has_earlier_data;
-pub use upgrade::mark_restricted_binding;
 pub(super) use warnings::{is_of_known_listener, warnings};

@@ -29,6 +29,7 @@ fn a_compose_environment_from_the_time_of_zookeeper_starts_a_node() {
         ("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT"),
         ("KAFKA_INTER_BROKER_LISTENER_NAME", "PLAINTEXT"),
         ("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "1"),
+        ("container", "oci"),
     ];
     let (config, warnings) = load("", &env).unwrap();
     assert_eq!(listeners(&config), ["PLAINTEXT://:29092", "PLAINTEXT_HOST://:9092", "CONTROLLER://127.0.0.1:9093"]);

@@ -1,5 +1,7 @@
 //! A node binds no more interfaces than its configuration asks for, and reports its unauthenticated listeners.
 
+use std::path::Path;
+
 use raftsman_settings::node;
 
 use crate::{ConfigError, ControllerBinding, Endpoint, ServerConfig};
@@ -53,24 +55,46 @@ fn host_name_keeps_a_controller_only_node_from_falling_back() {
 }
 
 #[test]
-fn a_node_with_earlier_data_keeps_its_controller_listener_unless_it_is_restricted() {
-    let directory = tempfile::tempdir().unwrap();
-    let load = |settings: &str| load(&format!("log.dirs={} {settings}", directory.path().display())).unwrap();
-    let properties = directory.path().join("meta.properties");
-    std::fs::write(&properties, "node.id=1\n").unwrap();
-    assert_eq!(joined(load("").0.listeners.controllers()), "CONTROLLER://127.0.0.1:9093", "only formatted");
-    std::fs::write(&properties, "node.id=1\nraftsman.joined=true\n").unwrap();
-    for (settings, listener) in [
-        ("", "CONTROLLER://:9093"),
-        (VOTERS, "CONTROLLER://:9093"),
-        ("process.roles=controller node.id=1 controller.quorum.voters=1@localhost:9093", "CONTROLLER://:9093"),
-        (SASL, "CONTROLLER://127.0.0.1:9093"),
-        ("host.name=127.0.0.1", "CONTROLLER://127.0.0.1:9093"),
-        ("listeners=PLAINTEXT://:9092", "CONTROLLER://127.0.0.1:9093"),
+fn a_default_listener_is_on_loopback_unless_others_are_told_to_connect() {
+    let two = "advertised.listeners=PLAINTEXT://a:1,SSL://localhost:2";
+    for (settings, bound) in [
+        ("", "PLAINTEXT://127.0.0.1:9092"),
+        ("advertised.listeners=PLAINTEXT://localhost:9092", "PLAINTEXT://127.0.0.1:9092"),
+        ("advertised.listeners=PLAINTEXT://127.0.0.2:9092", "PLAINTEXT://127.0.0.2:9092"),
+        ("node.id=1 controller.quorum.voters=1@localhost:1,2@localhost:2", "PLAINTEXT://127.0.0.1:9092"),
+        (two, "PLAINTEXT://:1 SSL://127.0.0.1:2"),
+        ("advertised.host.name=a", "PLAINTEXT://:9092"),
+        (VOTERS, "PLAINTEXT://:9092"),
+        ("process.roles=broker node.id=3 controller.quorum.bootstrap.servers=a:1", "PLAINTEXT://:9092"),
+        ("host.name=0.0.0.0", "PLAINTEXT://:9092"),
+        ("listeners=PLAINTEXT://:9092 advertised.listeners=PLAINTEXT://localhost:9092", "PLAINTEXT://:9092"),
     ] {
-        let (config, warnings) = load(settings);
-        assert_eq!(joined(config.listeners.controllers()), listener, "{settings}");
-        assert_eq!(warnings.contains("To restrict it"), listener == "CONTROLLER://:9093", "{settings}: {warnings}");
+        assert_eq!(joined(&load(settings).unwrap().0.listeners.broker), bound, "{settings}");
+    }
+}
+
+#[test]
+fn containers_and_files_without_addresses_bind_all_interfaces() {
+    for (engine, is_wildcard) in [("podman", true), ("", false)] {
+        let (config, _) = super::load_path(None, &[], &[("container", engine)]).unwrap();
+        assert_eq!(config.listeners.broker[0].is_wildcard(), is_wildcard, "{engine:?}");
+    }
+    assert!(super::load("node.id=1", &[], &[]).unwrap().0.listeners.broker[0].is_wildcard());
+}
+
+#[test]
+fn the_sample_files_bind_loopback_until_they_advertise_another_address() {
+    for file in ["config/server.properties", "deploy/config/server.properties"] {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
+        let bound = |overrides: &[&str]| {
+            let listeners = super::load_path(Some(&path), overrides, &[]).unwrap().0.listeners;
+            joined(listeners.broker.iter().chain(listeners.controllers()))
+        };
+        assert_eq!(bound(&[]), "PLAINTEXT://127.0.0.1:9092 CONTROLLER://localhost:9093");
+        let advertised = "advertised.listeners=PLAINTEXT://a:9092";
+        assert_eq!(bound(&[advertised]), "PLAINTEXT://:9092 CONTROLLER://localhost:9093");
+        let voters = "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093";
+        assert_eq!(bound(&[advertised, voters]), "PLAINTEXT://:9092 CONTROLLER://a:9093");
     }
 }
 

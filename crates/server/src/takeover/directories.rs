@@ -20,6 +20,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, Uuid};
 use super::{TakeoverError, kafka_log};
 use crate::layout::METADATA_DIRECTORY;
 use crate::links;
+use crate::mount_points::require_mounted;
 
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 
@@ -106,9 +107,10 @@ impl NodeDirectories {
     /// Locks the directories, and reads them again. Only a missing `metadata.log.dir` is created.
     ///
     /// # Errors
-    /// Another process uses one, or this user cannot write there.
+    /// Another process uses one, its disk is not mounted, or this user cannot write there.
     pub fn lock(config: &ServerConfig) -> Result<NodeDirectories, TakeoverError> {
         let before = NodeDirectories::read(config);
+        before.entries.iter().try_for_each(|entry| require_mounted(&entry.path)).map_err(TakeoverError::of)?;
         links::check(before.log_dirs(), Some(&config.metadata_log_dir)).map_err(TakeoverError::of)?;
         let existing = before.entries.iter().filter(|it| it.path.exists() || it.path == config.metadata_log_dir);
         let locks = existing.map(|Entry { path, .. }| match LogDirectory::open(Arc::new(RealFs::new()), path) {

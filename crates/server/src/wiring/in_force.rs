@@ -94,7 +94,7 @@ mod tests {
             ("transaction.state.log.min.isr", "1"),
             ("advertised.listeners", "PLAINTEXT://localhost:9092"),
             ("controller.quorum.voters", "7@127.0.0.1:9093"),
-            ("listeners", "PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"),
+            ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),
             ("metadata.log.dir", "raftsman-data/single"),
         ] {
             assert_eq!(alone.get(name).map(String::as_str), Some(value), "{name}");

@@ -18,8 +18,9 @@ settings! {
     LOG_DIRS: List = "log.dirs", LIST, none, AtStart, Live, Kafka;
         "Log directories, one per disk. Overrides log.dir."
     LOG_DIR: List = "log.dir", LIST, "/tmp/kafka-logs", AtStart, Live, Kafka;
-        "Log directory if log.dirs is not set. A node started without a properties file defaults to \
-         raftsman-data/single."
+        "Log directory if log.dirs is not set. The default applies only to a node with a properties file whose \
+         data is already there. Other nodes use raftsman-data/single or, with a properties file, the StateDirectory of \
+         their systemd unit."
     LOG_DIRS_RESERVED_BYTES: i64 = "log.dirs.reserved.bytes", long(0), "268435456", AtStart, Live WhereSet, Raftsman;
         "Disk space reserved for each log directory, capped at 5% of the disk. Produce requests are rejected when \
          less is free."

@@ -5,7 +5,8 @@ settings! {
     LISTENERS: List = "listeners", LIST, "PLAINTEXT://:9092,CONTROLLER://:9093", NotYet, Live, Kafka;
         "Addresses to bind, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces. If you \
          list no controller listener, a controller adds one on its address in controller.quorum.voters. A single node \
-         without quorum settings adds it on loopback."
+         without quorum settings adds it on loopback. If unset, a node that advertises only loopback binds only \
+         loopback, except in a container."
     ADVERTISED_LISTENERS: List = "advertised.listeners", LIST, none, AtStart, Live, Kafka;
         "Address of each listener that is advertised to clients and other nodes. Required if it differs from the \
          bind address."

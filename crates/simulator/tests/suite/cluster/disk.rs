@@ -23,6 +23,8 @@ pub struct Disk {
     pub files_speed: Arc<Speed>,
     /// Further disks for log directories. `files` has all paths outside of their mount points.
     pub mounts: Vec<Mount>,
+    /// The mount points that the machine lists, but whose disks are missing.
+    pub unmounted: Vec<PathBuf>,
     pub store: Arc<MemoryStore>,
     pub store_speed: Arc<Speed>,
     /// Holds the metadata snapshots, which are real files.
@@ -44,6 +46,7 @@ impl Disk {
             files: MemoryFs::new(),
             files_speed: Arc::default(),
             mounts: Vec::new(),
+            unmounted: Vec::new(),
             store: Arc::new(MemoryStore::with_delay(Arc::new(move || speed.wait_half_a_sync()))),
             store_speed,
             metadata_directory: temporary_directory(),

@@ -9,7 +9,7 @@ use raftsman_env::process::BootId;
 use raftsman_env::random::{random, random_range};
 use raftsman_env::runtime;
 use raftsman_metadata::MetadataImage;
-use raftsman_server::{Server, ServerConfig};
+use raftsman_server::{MountTable, Server, ServerConfig};
 use raftsman_sim_env::{Process, choose};
 use raftsman_tiering::Bucket;
 use tokio::sync::{oneshot, watch};
@@ -89,6 +89,8 @@ impl Node {
         let process = Process::on_machine(self.host(), choose(&[1, 2, 8]), random_range(0.999..1.001));
         process.set_wall_clock_offset(random_range(-50..50));
         process.substitute(self.disk.file_system());
+        let mounted = self.disk.mounts.iter().map(|mount| mount.path.clone()).collect();
+        process.substitute(MountTable::new(mounted, &self.disk.unmounted));
         process.substitute(self.disk.store.clone());
         process.substitute::<Arc<dyn Bucket>>(ObjectStore::shared());
         process.substitute(BootId(self.boot_id.to_string()));

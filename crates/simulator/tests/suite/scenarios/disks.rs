@@ -1,4 +1,4 @@
-//! A broker has two log directories, and one of their disks stalls or fails.
+//! A broker has two log directories, and one of their disks stalls, fails or is not mounted.
 
 use std::path::Path;
 use std::time::Duration;
@@ -76,6 +76,36 @@ fn a_stalled_disk_does_not_delay_the_flushes_of_another() {
         stalled.write(1).await;
         second.speed.set_stalled(true);
         expect_periodic_flushes(cluster, healthy).await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn records_that_are_written_while_a_disk_is_not_mounted_survive_its_return() {
+    for_each_seed(0..2, || async {
+        let (mut cluster, second) = start(2, &[]).await;
+        let node = cluster.node(BROKER);
+        if one_in(2) {
+            node.stop().await;
+        }
+        node.kill();
+        node.disk.mounts.clear();
+        node.disk.unmounted.push(second.path.clone());
+        cluster.expect_recovery().await;
+        let mut writers = Vec::new();
+        for index in 0..choose(&[2, 3, 4]) {
+            let mut writer = Writer::new(&cluster, &format!("topic-{index}"), &[BROKER], Acks::All, &[]).await;
+            writer.write(10).await;
+            writers.push(writer);
+        }
+        let node = cluster.node(BROKER);
+        node.kill();
+        node.disk.unmounted.clear();
+        node.disk.mounts.push(second);
+        cluster.expect_recovery().await;
+        for writer in writers {
+            writer.finish().await;
+        }
     });
 }
 
