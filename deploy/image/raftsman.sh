@@ -30,10 +30,12 @@ esac
 # An earlier run as another user may have left the same file.
 write_file() { printf %s "$2" >"$1" || [ "$(cat "$1")" = "$(printf %s "$2")" ] || fail "cannot write $1: remove it, or make it writable"; }
 write_note() { echo "$2" >"$1" || warn "cannot create $1"; }
-create_mark() { (mkdir -p "$1" && : >>"$1/$2") || warn "cannot create $1/$2"; }
+# shellcheck disable=SC2174 # nodes may share the parent directories
+create_directory() { mkdir -p -m 750 "$1"; }
+create_mark() { (create_directory "$1" && : >>"$1/$2") || warn "cannot create $1/$2"; }
 create_mark_if_directory() { [ ! -d "$1" ] || create_mark "$@"; }
 remove_mark() { rm -f "$1/$2" || warn "cannot remove $1/$2"; }
-require_writable() { (mkdir -p "$1" && : >>"$1/$2") 2>/dev/null || fail "$3"; }
+require_writable() { (create_directory "$1" && : >>"$1/$2") 2>/dev/null || fail "$3"; }
 create_topics() { create_topics_when_ready "$@" & }
 
 # kafka-storage does not get the overrides.

@@ -15,6 +15,7 @@ mod demo;
 mod denial;
 mod docs;
 mod extra_words;
+mod file_modes;
 mod groups;
 mod health;
 mod help;

@@ -9,7 +9,7 @@ use raftsman_cli_support::kafka::key_value;
 use raftsman_cli_support::output::{complain, say};
 use raftsman_cli_support::signals;
 use raftsman_cli_support::signals::EndSignals;
-use raftsman_config::process_environment;
+use raftsman_config::node_environment;
 use raftsman_env::runtime::current_thread;
 use raftsman_server::{MachineCheck, Server, ServerConfig, ServerHandle, Warning, logging};
 use raftsman_settings::{Durability, node};
@@ -69,7 +69,7 @@ fn check(arguments: &ServerArguments) -> ExitCode {
 }
 
 fn load(arguments: &ServerArguments) -> Result<(ServerConfig, Vec<Warning>), Failure> {
-    Ok(ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, process_environment())?)
+    Ok(ServerConfig::load(arguments.properties.as_deref(), &arguments.overrides, node_environment())?)
 }
 
 /// Fails if the settings would keep the node from starting on any machine. Must not be called in an asynchronous runtime.
@@ -88,6 +88,7 @@ fn validate_here(arguments: &ServerArguments) -> Result<MachineCheck, Failure> {
 }
 
 fn serve(arguments: &ServerArguments) -> Result<ExitCode, Failure> {
+    crate::file_modes::deny_others();
     raftsman_net::listener::inherit_sockets().map_err(Failure::system("cannot use the inherited sockets"))?;
     let (mut config, warnings) = load(arguments)?;
     print_warnings(&warnings);

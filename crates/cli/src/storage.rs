@@ -62,6 +62,7 @@ pub struct StorageArguments {
 pub fn run(arguments: &StorageArguments) -> Result<ExitCode, Failure> {
     match &arguments.command {
         StorageCommand::Format(FormatArguments { rest }) => {
+            crate::file_modes::deny_others();
             let has_controllers = set_initial_controllers(rest)?;
             match values_of(rest, "--add-scram", "-S")?.as_slice() {
                 [] if has_controllers => {}

@@ -44,6 +44,7 @@ pub fn run(arguments: &TakeoverArguments, log_level: Option<&str>) -> Result<Exi
         return Ok(if report.has_obstacles() { ExitCode::FAILURE } else { ExitCode::SUCCESS });
     }
     let (config, _) = loaded?;
+    crate::file_modes::deny_others();
     raftsman_cli_support::signals::install()?;
     let release =
         takeover::give_back(&config, arguments.newer_kafka).map_err(|error| Failure::Message(error.to_string()))?;

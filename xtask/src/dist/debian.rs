@@ -21,6 +21,7 @@ RestartSec=5
 TimeoutStopSec=120
 LimitNOFILE=100000
 StateDirectory=raftsman
+StateDirectoryMode=0750
 ProtectSystem=full
 PrivateTmp=true
 # ProtectHome, ProtectSystem=strict and RestrictSUIDSGID would limit where log.dirs and keystores can be.
@@ -96,7 +97,9 @@ if [ \"$1\" = configure ]; then
     if ! getent passwd raftsman >/dev/null; then
         useradd --system --user-group --home-dir /var/lib/raftsman --no-create-home --shell /usr/sbin/nologin raftsman
     fi
-    mkdir -p /var/lib/raftsman
+    # The group does not exist yet when the file is unpacked. dpkg keeps the owner and mode of an existing file.
+    find /etc/raftsman -maxdepth 1 -name server.properties -group root -perm 640 -exec chgrp raftsman {} +
+    mkdir -p -m 750 /var/lib/raftsman
     chown raftsman:raftsman /var/lib/raftsman
     if [ -d /run/systemd/system ]; then
         systemctl daemon-reload
@@ -119,7 +122,7 @@ pub(super) fn files(product: &Product) -> io::Result<Tree> {
     for tool in &product.tools {
         tree.link(&format!("usr/bin/{tool}"), "raftsman");
     }
-    tree.file("etc/raftsman/server.properties", product.properties("/var/lib/raftsman")?, 0o644);
+    tree.file("etc/raftsman/server.properties", product.properties("/var/lib/raftsman")?, 0o640);
     tree.file("lib/systemd/system/raftsman.service", SERVICE, 0o644);
     tree.file("usr/share/raftsman/no-hardening.conf", no_hardening(), 0o644);
     tree.file("usr/share/man/man1/raftsman.1.gz", gzip(&product.manual, product.level)?, 0o644);
