@@ -122,15 +122,31 @@ impl Cluster {
     /// Creates a topic with three replicas.
     pub async fn create_topic(&self, name: &str, partitions: i32, settings: &[(&str, &str)]) {
         tracing::info!("creating {name} with {partitions} partitions and {settings:?}");
+        self.admin().create_topic(&self.new_topic(name, partitions, settings), false).await.unwrap();
+    }
+
+    /// Describes a topic with three replicas, which it gets either explicitly or by default.
+    pub fn new_topic(&self, name: &str, partitions: i32, settings: &[(&str, &str)]) -> NewTopic {
         let settings = BTreeMap::from_iter(self.topic_settings.iter().chain(settings).copied());
-        let topic = NewTopic {
+        NewTopic {
             name: name.to_owned(),
             partitions: Some(partitions),
-            replication_factor: Some(3),
+            replication_factor: choose(&[None, Some(3)]),
             assignments: Vec::new(),
             configs: settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect(),
+        }
+    }
+
+    /// Waits until the metadata of every running broker meets a condition.
+    pub async fn await_metadata(&self, is_met: impl Fn(&MetadataImage) -> bool) {
+        let started = uptime();
+        let is_behind = |node: &Node| {
+            node.process().is_some() && node.metadata.borrow().as_ref().is_some_and(|image| !is_met(&image.borrow()))
         };
-        self.admin().create_topic(&topic, false).await.unwrap();
+        while let Some(node) = self.nodes.values().find(|node| is_behind(node)) {
+            assert!(uptime() - started < RECOVERY_LIMIT, "the metadata of node {} lags", node.id);
+            sleep(Duration::from_millis(5)).await;
+        }
     }
 
     /// Starts the nodes that are down, in a random order.

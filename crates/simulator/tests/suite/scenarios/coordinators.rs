@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftsman_client::{Assignor, GroupProtocol};
+use raftsman_client::{Assignor, ConfigChange, ConfigResource, GroupProtocol, ResourceKind};
 use raftsman_env::time::{sleep, timeout};
 use raftsman_log::sim::Survival;
 use raftsman_sim_env::{choose, for_each_seed, millis};
@@ -18,6 +18,13 @@ pub const SMALL_INTERNAL_TOPICS: [(&str, &str); 3] = [
     ("share.coordinator.state.topic.num.partitions", "3"),
 ];
 
+pub const SHORT_SESSIONS: [(&str, &str); 4] = [
+    ("group.consumer.min.session.timeout.ms", "6000"),
+    ("group.consumer.session.timeout.ms", "6000"),
+    ("group.consumer.min.heartbeat.interval.ms", "1000"),
+    ("group.consumer.heartbeat.interval.ms", "1000"),
+];
+
 async fn start(layout: Layout, settings: &[(&str, &str)]) -> (Cluster, Progress) {
     (Cluster::start(layout, &[&SMALL_INTERNAL_TOPICS, settings].concat()).await, Progress::default())
 }
@@ -30,13 +37,7 @@ fn request_timeout() -> Duration {
 #[ignore = "slow"]
 fn groups_keep_their_commits_and_process_every_record() {
     for_each_seed(0..2, async || {
-        let short_sessions = [
-            ("group.consumer.min.session.timeout.ms", "6000"),
-            ("group.consumer.session.timeout.ms", "6000"),
-            ("group.consumer.min.heartbeat.interval.ms", "1000"),
-            ("group.consumer.heartbeat.interval.ms", "1000"),
-        ];
-        let (mut cluster, progress) = start(Layout::random(), &short_sessions).await;
+        let (mut cluster, progress) = start(Layout::random(), &SHORT_SESSIONS).await;
         let topic = Topic { name: "orders", partitions: cluster.brokers().len() as i32 };
         let records = Records::start(&mut cluster, &progress, topic.name, &[], request_timeout()).await;
         let groups = [("classic", GroupProtocol::Classic(Assignor::Range)), ("kip-848", GroupProtocol::Consumer(None))]
@@ -141,6 +142,26 @@ fn a_queue_does_every_job_in_the_order_of_its_key() {
         cluster.inject_random_faults(&faults, 4).await;
         progress.expect_within(RECOVERY_LIMIT).await;
         queue.finish(&cluster).await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn retention_removes_only_the_finished_jobs_of_a_queue() {
+    for_each_seed(0..2, async || {
+        let eager = [("log.roll.ms", "300"), ("log.retention.check.interval.ms", "300")];
+        let (mut cluster, progress) = start(Layout::random(), &eager).await;
+        let queue = Queue::start(&mut cluster, &progress, choose(&[true, false]), request_timeout()).await;
+        progress.expect_within(Duration::from_secs(15)).await;
+        // Only now do the group's offsets tell the brokers which topic it reads.
+        let brokers = ConfigResource { kind: ResourceKind::Broker, name: String::new() };
+        let retention = ConfigChange::Set("log.retention.ms".to_owned(), "1".to_owned());
+        cluster.admin().alter_configs(&brokers, &[retention]).await.unwrap();
+        let faults = Vec::from_iter(Fault::ALL.into_iter().filter(|fault| *fault != Fault::ClockJump));
+        cluster.inject_random_faults(&faults, 3).await;
+        progress.expect_within(RECOVERY_LIMIT).await;
+        queue.finish(&cluster).await;
+        queue.expect_expiry(&cluster).await;
     });
 }
 

@@ -10,29 +10,26 @@ use raftsman_env::task::spawn_local;
 use raftsman_env::time::sleep;
 use raftsman_sim_env::{assert_replays, choose, for_each_seed, millis, one_in};
 
-use super::coordinators::SMALL_INTERNAL_TOPICS;
+use super::coordinators::{SHORT_SESSIONS, SMALL_INTERNAL_TOPICS};
 use crate::accidents::Accident;
 use crate::cluster::object_store::{Availability, ObjectStore};
 use crate::cluster::{Cluster, Layout, NodeId, RECOVERY_LIMIT};
 use crate::faults::Fault;
 use crate::workloads::{
-    Group, Operation, Operator, Progress, Queue, Records, RemoteLogs, StoredLog, Topic, Transactions,
+    ChangingTopic, Group, Operation, Operator, Progress, Queue, Records, RemoteLogs, StoredLog, Topic, TopicChange,
+    Transactions,
 };
 
 const TIERED_TOPIC: &str = "events";
 const REMOTE_DELETE_DELAY: Duration = Duration::from_secs(3);
 
-const NODE: [(&str, &str); 9] = [
+const NODE: [(&str, &str); 5] = [
     // Every topic overrides these two, so a replica that ever applies a default loses records.
     ("log.cleanup.policy", "compact,delete"),
     ("log.retention.ms", "1"),
     ("log.cleaner.backoff.ms", "500"),
     ("log.retention.check.interval.ms", "500"),
     ("log.segment.delete.delay.ms", "100"),
-    ("group.consumer.min.session.timeout.ms", "6000"),
-    ("group.consumer.session.timeout.ms", "6000"),
-    ("group.consumer.min.heartbeat.interval.ms", "1000"),
-    ("group.consumer.heartbeat.interval.ms", "1000"),
 ];
 
 const TIERING: [(&str, &str); 4] = [
@@ -54,6 +51,8 @@ enum Feature {
     Written,
     SecondDisks,
     NewBroker,
+    /// A topic is expanded, recreated or undeleted under its groups.
+    TopicChanges,
 }
 
 #[derive(Debug)]
@@ -75,8 +74,21 @@ fn request_timeout() -> Duration {
 
 impl Plan {
     fn draw() -> Plan {
-        use Feature::{Compaction, Groups, NewBroker, Queue, Retention, SecondDisks, Tiering, Transactions, Written};
-        let all = [Groups, Transactions, Queue, Compaction, Retention, Tiering, Written, SecondDisks, NewBroker];
+        use Feature::{
+            Compaction, Groups, NewBroker, Queue, Retention, SecondDisks, Tiering, TopicChanges, Transactions, Written,
+        };
+        let all = [
+            Groups,
+            Transactions,
+            Queue,
+            Compaction,
+            Retention,
+            Tiering,
+            Written,
+            SecondDisks,
+            NewBroker,
+            TopicChanges,
+        ];
         let mut features = some_of(&all, 3);
         let accidents = if one_in(5) { Vec::new() } else { Accident::ALL.to_vec() };
         features.retain(|feature| *feature != Written || !accidents.is_empty());
@@ -87,8 +99,8 @@ impl Plan {
         operations.extend((features.contains(&Written) && one_in(2)).then_some(Operation::ChangeDurability));
         // With few kinds of fault, each one occurs often enough to overlap with itself.
         let mut faults = [some_of(&Fault::ALL, choose(&[1, 3])), vec![Fault::Kill, Fault::FullDisk]].concat();
-        // These workloads compare the brokers' decisions with the true time.
-        if [Queue, Retention, Tiering].iter().any(|feature| features.contains(feature)) {
+        // These workloads compare the brokers' decisions with the true time, or need deleted topics not to expire.
+        if [Queue, Retention, Tiering, TopicChanges].iter().any(|feature| features.contains(feature)) {
             faults.retain(|fault| *fault != Fault::ClockJump);
         }
         Plan { features, operations, faults, accidents }
@@ -99,12 +111,11 @@ impl Plan {
     }
 
     async fn start_cluster(&self) -> Cluster {
-        let drawn = [
-            ("min.insync.replicas", if self.accidents.is_empty() { "1" } else { "2" }),
-            ("log.journal.bytes", choose(&["0", "1048576", "67108864"])),
-        ];
+        let mut drawn = vec![("log.journal.bytes", choose(&["0", "1048576", "67108864"]))];
+        let min_insync_replicas = if self.accidents.is_empty() { Some("1") } else { choose(&[None, Some("2")]) };
+        drawn.extend(min_insync_replicas.map(|value| ("min.insync.replicas", value)));
         let tiering = if self.has(Feature::Tiering) { &TIERING[..] } else { &[] };
-        let settings = [&NODE[..], &SMALL_INTERNAL_TOPICS, &drawn, tiering].concat();
+        let settings = [&NODE[..], &SMALL_INTERNAL_TOPICS, &SHORT_SESSIONS, &drawn, tiering].concat();
         let mut cluster = Cluster::start(Layout::random(), &settings).await;
         let segment_ms = choose(&["1000", "5000"]);
         cluster.topic_settings = vec![("cleanup.policy", "delete"), ("retention.ms", "-1"), ("segment.ms", segment_ms)];
@@ -186,6 +197,7 @@ struct Applications {
     queue: Option<Rc<Queue>>,
     logs: Vec<StoredLog>,
     remote: Option<RemoteLogs>,
+    changing: Option<Rc<ChangingTopic>>,
 }
 
 impl Applications {
@@ -227,7 +239,11 @@ impl Applications {
             }
             logs.push(log);
         }
-        Applications { progress, records, groups, transactions, queue, logs, remote }
+        let mut changing = None;
+        if plan.has(Feature::TopicChanges) {
+            changing = Some(ChangingTopic::start(cluster, request_timeout()).await);
+        }
+        Applications { progress, records, groups, transactions, queue, logs, remote, changing }
     }
 
     async fn expect_progress(&self) {
@@ -254,6 +270,9 @@ impl Applications {
         for group in self.groups {
             group.finish(cluster).await;
         }
+        if let Some(topic) = &self.changing {
+            topic.finish(cluster).await;
+        }
         cluster.expect_agreement(cluster.partitions().await).await;
         // Each replica cleans its own log, so each one is read.
         for log in &self.logs {
@@ -279,6 +298,10 @@ async fn mixed(incidents: usize) {
     for incident in 0..incidents {
         if plan.has(Feature::NewBroker) && incident == 1 {
             cluster.add_broker();
+            cluster.expect_recovery().await;
+        }
+        if let Some(topic) = &applications.changing {
+            topic.change(&cluster, choose(&TopicChange::ALL)).await;
             cluster.expect_recovery().await;
         }
         plan.run_incident(&mut cluster).await;

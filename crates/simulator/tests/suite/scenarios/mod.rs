@@ -11,3 +11,4 @@ mod old_data;
 mod produce;
 mod steering;
 mod tiering;
+mod topic_changes;

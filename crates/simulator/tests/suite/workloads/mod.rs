@@ -1,5 +1,6 @@
 //! Applications that run while a scenario injects faults, and check what they see.
 
+mod changing_topic;
 mod emulated;
 mod group;
 mod operator;
@@ -16,6 +17,7 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientOptions};
 
+pub use self::changing_topic::{ChangingTopic, TopicChange};
 pub use self::emulated::{EmulatedClient, Library, LibraryConnection, Role};
 pub use self::group::Group;
 pub use self::operator::{Operation, Operator};
