@@ -92,15 +92,18 @@ impl MetadataRecord {
             Self::SetMirror { topic_id: _, mirror } => mirror_level(mirror),
             Self::SetDeletedMirror { link_id: _, topic: _, mirror: _ } | Self::SetGenerations { broker: _, generations: _ } => 4,
             Self::SetDemotion { broker: _, demotion } => demotion.map_or(4, demotion_level),
-            Self::SetNodeLimits { node: _, limits: NodeLimits { min_insync_replicas: Some(_), .. } } => 7,
-            Self::SetMaintenance { node: _, is_on: _ } | Self::SetNodeLimits { node: _, limits: NodeLimits {
-                partition_bytes: _, min_replication_factor: _, max_partitions: _, min_insync_replicas: None,
-            } } => 5,
+            Self::SetMaintenance { node: _, is_on: _ } => 5,
+            Self::SetNodeLimits { node: _, limits } => limits_level(*limits),
             Self::SetBrokenLinks(links) => links.first().map_or(5, |BrokenLink { from: _, to: _ }| 5),
             Self::RegisterBroker(registration) => registration_level(registration),
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
     }
+}
+
+fn limits_level(limits: NodeLimits) -> i16 {
+    let NodeLimits { partition_bytes: _, min_replication_factor: _, max_partitions: _, min_insync_replicas } = limits;
+    if min_insync_replicas.is_some() { 7 } else { 5 }
 }
 
 #[rustfmt::skip]

@@ -17,6 +17,7 @@ const STANDBY: i32 = 9;
 fn world() -> World {
     let controllers = Controllers([1, STANDBY].map(|id| (BrokerId(id), Some(features::supported()))).into());
     let mut world = World::formed_by(controllers, ClusterSettings::default());
+    world.settings.default_replication_factor = Some(1);
     world.start(2).start(3).start(4);
     world.run(&assigned(&world, "t", &[2, 3]));
     world
