@@ -37,7 +37,8 @@ pub fn record_if_missing(release: &str, program: &Path) {
         return;
     }
     let sessions = [Session::start(program), Session::start(program)];
-    let mut text = format!("# Recorded from a build of {release}. Change a result only with an upgrade step in the changelog.\n");
+    let mut text =
+        format!("# Recorded from a build of {release}. Change a result only with an upgrade step in the changelog.\n");
     for (step, _) in read("steps") {
         let [first, second] = sessions.each_ref().map(|session| session.run(&step));
         print!("{step}\n{}", first.errors);
