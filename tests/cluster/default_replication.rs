@@ -49,6 +49,22 @@ fn topics_have_three_copies_and_acknowledge_with_two() {
 }
 
 #[test]
+fn a_topic_waits_for_the_third_broker() {
+    let options =
+        ClusterOptions { dedicated_controllers: 3, has_default_replication: true, ..ClusterOptions::default() };
+    let mut cluster = ProcessCluster::prepare(&options);
+    cluster.controllers.iter_mut().chain(&mut cluster.nodes[..1]).for_each(|node| node.start());
+    cluster.nodes[0].wait_for_line(&["INFO ready"]);
+    let tools = cluster.tools();
+    let create = || tools.run("kafka-topics", &["--create", "--topic", "orders"]);
+    let error = create().expect_err("one broker is too few");
+    assert!(error.contains("replication factor of 3"), "{error}");
+    cluster.start_nodes();
+    create().expect("three brokers are enough");
+    tools.wait_until_in_sync("orders", 3);
+}
+
+#[test]
 fn a_changed_minimum_in_the_files_reaches_running_leaders() {
     let (mut cluster, tools) = start();
     cluster.node(3).stop(WAIT_TIMEOUT);

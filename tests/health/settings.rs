@@ -78,11 +78,12 @@ fn an_internal_topic_that_accepts_writes_with_one_copy() {
 }
 
 #[test]
-fn an_edited_setting_that_counts_only_in_a_new_cluster() {
+fn an_edited_setting_that_a_dynamic_one_overrides() {
     let mut oracle = Oracle::start(&options(1, &[]));
+    oracle.run(&format!("{CLUSTER_WIDE} --add-config min.insync.replicas=1"));
     oracle.restart(1, |node| node.set("min.insync.replicas", "2"));
     oracle.expect(Warning, "setting-ignored");
-    oracle.restart(1, |node| node.set("min.insync.replicas", "1"));
+    oracle.run(&format!("{CLUSTER_WIDE} --delete-config min.insync.replicas"));
     oracle.expect_recovery();
 }
 

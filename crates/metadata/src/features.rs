@@ -41,8 +41,8 @@ pub const STREAMS_VERSION: &str = "streams.version";
 /// with the same metadata records. Release 0.5.0 has level 1, and 0.6.0 has level 2.
 pub const BROKER_BEHAVIOR: &str = "raftsman.broker.behavior";
 
-/// Appears only in the features of a controller that is also a broker, and is never finalized.
-pub const BROKER_ROLE: &str = "raftsman.broker.role";
+/// Appears in the registration of a broker whose consumer groups need three or more brokers, and is never finalized.
+pub const EXPECTS_THREE_BROKERS: (&str, i16, i16) = ("raftsman.expects.three.brokers", 0, 0);
 
 /// The supported features, each with its lowest and highest level. `metadata.version` 30 is Kafka's
 /// `4.3-IV0`.
@@ -72,11 +72,6 @@ pub const FINALIZED_AT_FORMATION: &[(&str, i16)] = &[
 /// Returns [`SUPPORTED`] in the form that a node's registration uses.
 pub fn supported() -> Vec<FeatureRange> {
     SUPPORTED.iter().map(|(name, low, high)| ((*name).into(), *low, *high)).collect()
-}
-
-/// Returns the features that a controller reports.
-pub fn of_controller(is_broker: bool) -> Vec<FeatureRange> {
-    supported().into_iter().chain(is_broker.then(|| (BROKER_ROLE.into(), 0, 1))).collect()
 }
 
 /// Returns the levels of `feature` that a node supports, or `0..=0` if `supported` does not list the feature.
@@ -158,6 +153,11 @@ pub fn has_static_min_isr(image: &MetadataImage) -> bool {
 /// Whether the finalized feature level guarantees that every group coordinator can load the offsets of deleted topics.
 pub fn has_hidden_offsets(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7
+}
+
+/// Whether a broker's configuration describes a cluster of three or more brokers.
+pub fn expects_three_brokers(broker: &BrokerRegistration) -> bool {
+    broker.features.iter().any(|(name, ..)| **name == *EXPECTS_THREE_BROKERS.0)
 }
 
 /// Whether a broker's release expects every other broker to connect to it, even one with which it shares nothing.

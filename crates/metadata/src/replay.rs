@@ -68,6 +68,7 @@ impl MetadataImage {
             MetadataRecord::SetFeatureLevel { name, level } => self.set_feature_level(name, *level),
             MetadataRecord::RegisterController { controller, features } => {
                 self.controllers.insert(*controller, features.clone());
+                self.update_static_min_isr();
             }
             MetadataRecord::UnregisterController { controller } => self.unregister_controller(*controller),
             MetadataRecord::RegisterBroker(registration) => self.register(registration)?,
@@ -176,6 +177,7 @@ impl MetadataImage {
             }
         }
         self.brokers.insert(registration.id, registration.clone());
+        self.update_static_min_isr();
         Ok(())
     }
 
@@ -186,8 +188,9 @@ impl MetadataImage {
             self.demotions.remove(&broker);
             self.maintenance.remove(&broker);
             if !self.has_node(broker) {
-                self.store_node_limits(broker, None);
+                self.node_limits.remove(&broker);
             }
+            self.update_static_min_isr();
             self.configs.remove(&ConfigResource::broker(broker));
         }
     }
@@ -196,19 +199,16 @@ impl MetadataImage {
         self.controllers.remove(&controller);
         if !self.brokers.contains_key(&controller) {
             self.maintenance.remove(&controller);
-            self.store_node_limits(controller, None);
+            self.node_limits.remove(&controller);
         }
+        self.update_static_min_isr();
     }
 
     fn set_node_limits(&mut self, node: BrokerId, limits: NodeLimits) {
         if self.has_node(node) {
-            self.store_node_limits(node, Some(limits));
+            self.node_limits.insert(node, limits);
+            self.update_static_min_isr();
         }
-    }
-
-    fn store_node_limits(&mut self, node: BrokerId, limits: Option<NodeLimits>) {
-        set(&mut self.node_limits, node, limits);
-        self.static_min_isr = self.node_limits.values().filter_map(|limits| limits.min_insync_replicas).max();
     }
 
     fn set_demotion(&mut self, broker: BrokerId, demotion: Option<Demotion>) {

@@ -40,6 +40,36 @@ struct ListedMount {
     source: PathBuf,
 }
 
+/// A line of `mountinfo`.
+struct Mount<'a> {
+    id: &'a str,
+    parent_id: &'a str,
+    device: &'a str,
+    /// The directory of the device that appears at `point`.
+    root: PathBuf,
+    point: PathBuf,
+    kind: &'a str,
+}
+
+impl Mount<'_> {
+    fn parse(line: &str) -> Option<Mount<'_>> {
+        let (mount, file_system) = line.split_once(" - ")?;
+        let [id, parent_id, device, root, point] = *Vec::from_iter(mount.split(' ')).first_chunk()?;
+        let kind = file_system.split(' ').next()?;
+        Some(Mount { id, parent_id, device, root: unescaped(root), point: unescaped(point), kind })
+    }
+
+    /// Whether this only binds a directory of `parent` onto itself, as systemd's `ReadWritePaths=` does.
+    fn repeats(&self, parent: &Mount<'_>) -> bool {
+        let is_child = self.parent_id == parent.id && self.id != parent.id && self.device == parent.device;
+        is_child && self.point.strip_prefix(&parent.point).is_ok_and(|below| parent.root.join(below) == self.root)
+    }
+}
+
+fn unescaped(path: &str) -> PathBuf {
+    path.replace("\\040", " ").into()
+}
+
 /// The mount points that a machine lists, and those that it has mounted.
 #[derive(Debug, Clone)]
 pub struct MountTable {
@@ -54,9 +84,11 @@ impl MountTable {
         MountTable { listed: listed.collect(), mounted }
     }
 
-    /// `etc` is the system's configuration directory, and `mounts` has the format of `fstab`.
+    /// `etc` is the system's configuration directory, and `mounts` has the format of `mountinfo`.
     fn read(etc: &Path, mounts: &str) -> MountTable {
-        MountTable { listed: listed_mounts(etc), mounted: entries(mounts).map(|(point, _)| point).collect() }
+        let mounts = Vec::from_iter(mounts.lines().filter_map(Mount::parse));
+        let disks = mounts.iter().filter(|mount| !mounts.iter().any(|parent| mount.repeats(parent)));
+        MountTable { listed: listed_mounts(etc), mounted: disks.map(|mount| mount.point.clone()).collect() }
     }
 
     /// The listed mount point that contains `directory`, if nothing is mounted there or on the way down to `directory`.
@@ -143,14 +175,17 @@ fn unit_value<'a>(unit: &'a str, key: &str) -> &'a str {
 fn entries(table: &str) -> impl Iterator<Item = (PathBuf, &str)> {
     table.lines().filter(|line| !line.trim_start().starts_with('#')).filter_map(|line| {
         let mut fields = line.split_whitespace().skip(1);
-        Some((PathBuf::from(fields.next()?.replace("\\040", " ")), fields.next()?))
+        Some((unescaped(fields.next()?), fields.next()?))
     })
 }
 
 /// Whether the node runs in a container. The data directory of a container image is also old and empty, so it would be
 /// mistaken for a mount point.
 fn is_container(mounts: &str) -> bool {
-    entries(mounts).any(|(point, kind)| point.parent().is_none() && kind.contains("overlay"))
+    mounts
+        .lines()
+        .filter_map(Mount::parse)
+        .any(|mount| mount.point.parent().is_none() && mount.kind.contains("overlay"))
 }
 
 /// The directory or its nearest existing ancestor, if that is empty.
@@ -182,7 +217,10 @@ mod tests {
         fs::write(units.join("disabled.mount"), "[Mount]\nWhere=/disabled\n").unwrap();
         let enabled = units.join("local-fs.target.wants/enabled.mount");
         fs::write(&enabled, "[Mount]\n#Where=/old\nWhere = /enabled\nType=xfs\n").unwrap();
-        let mounts = "/dev/b / ext4 rw 0 0\n/dev/d /srv xfs rw 0 0\n/dev/e /my\\040disk/inner xfs rw 0 0";
+        // The last two lines bind a directory onto itself.
+        let mounts = "1 1 8:1 / / rw - ext4 /dev/b rw\n2 1 8:2 / /srv rw shared:2 - xfs /dev/d rw\n\
+                      3 1 8:3 / /my\\040disk/inner rw - xfs /dev/e rw\n4 2 8:2 / /srv rw - xfs /dev/d rw\n\
+                      5 1 8:1 /enabled /enabled rw - ext4 /dev/b rw";
         let table = MountTable::read(etc.path(), mounts);
         let find = |directory: &str| table.unmounted(Path::new(directory)).cloned();
         let in_fstab = ListedMount { point: "/my disk".into(), source: etc.path().join("fstab") };
@@ -191,7 +229,7 @@ mod tests {
         for directory in ["/srv/data", "/old/data", "/ram/data", "/my disk/inner/data", "/disabled/data", "/enabled2"] {
             assert_eq!(find(directory), None, "{directory}");
         }
-        assert!(!is_container(mounts) && is_container("overlay / overlay rw 0 0"));
+        assert!(!is_container(mounts) && is_container("9 8 0:4 / / rw - overlay overlay rw"));
     }
 
     #[test]

@@ -11,9 +11,9 @@ mod linux {
 
     use rustix::process::Rlimit;
 
-    /// The mounted file systems, in the format of `/etc/fstab`.
+    /// The mounted file systems, in the format of `proc_pid_mountinfo(5)`.
     pub(crate) fn mounts() -> Option<String> {
-        std::fs::read_to_string("/proc/self/mounts").ok()
+        std::fs::read_to_string("/proc/self/mountinfo").ok()
     }
 
     /// The memory of the machine, or of the control group if that is less.

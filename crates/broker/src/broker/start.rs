@@ -355,6 +355,8 @@ fn registration(state: &BrokerState) -> Registration {
     listeners.sort_by_key(|listener| listener.name != config.inter_broker_listener);
     let mut features = raftsman_metadata::features::SUPPORTED.to_vec();
     features.push((raftsman_metadata::features::BROKER_BEHAVIOR, 0, 2));
+    let expects_three = config.groups.offsets_topic_replication_factor >= 3;
+    features.extend(expects_three.then_some(raftsman_metadata::features::EXPECTS_THREE_BROKERS));
     features.extend(config.serves_schemas.then_some(crate::schemas::SERVES_SCHEMAS));
     Registration {
         listeners,

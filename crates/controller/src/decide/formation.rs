@@ -6,6 +6,7 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, features};
 use raftsman_types::{BrokerId, WallTime};
 
 use super::context::{ClusterSettings, Controllers, Decision, DecisionContext, Draft};
+use super::partitions::min_isr::push_clearing_elr;
 
 /// Returns the `Activate` record, which a new Raft leader writes before it decides any request.
 pub fn activate(controller: BrokerId, time: Option<WallTime>) -> Vec<MetadataRecord> {
@@ -31,6 +32,10 @@ pub fn form_cluster(
 
 pub(super) fn register_controllers(context: &DecisionContext<'_>) -> Decision<()> {
     let mut draft = Draft::new(context.image);
-    context.controllers.registrations(context.image).into_iter().for_each(|record| draft.push(record));
+    context
+        .controllers
+        .registrations(context.image)
+        .into_iter()
+        .for_each(|record| push_clearing_elr(&mut draft, record));
     draft.finish(())
 }

@@ -5,6 +5,7 @@ use futures::Stream;
 use openraft::raft::{AppendError, TransferLeaderRequest};
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::system_time;
+use raftsman_metadata::features;
 use raftsman_rpc::raft as pb;
 use raftsman_rpc::raft::raft_server;
 use raftsman_rpc::{Authorized, ConvertError, features_to_pb, raft::raft_server::RaftServer};
@@ -80,7 +81,7 @@ impl RaftService {
             lost_log: pristine && quorum.node.address_book.earlier_life().is_some(),
             unreachable_voters: Vec::new(),
             listed_voters: listed.into_keys().map(|id| id.0).collect(),
-            features: features_to_pb(&quorum.node.features),
+            features: features_to_pb(&features::supported()),
             limits: Some(quorum.node.limits.into()),
             has_session_request: quorum.node.callers.has_session_request(),
             recent_brokers: quorum.node.callers.recent().iter().map(|id| id.0).collect(),

@@ -1,6 +1,6 @@
 //! Tests of the replication factor and the minimum ISR of topics that set neither.
 
-use raftsman_controller::decide::{ClusterSettings, Controllers, KafkaRequest, Request};
+use raftsman_controller::decide::{ClusterSettings, KafkaRequest, RegisterBroker, Request};
 use raftsman_metadata::features::{self, RAFTSMAN_METADATA_VERSION};
 use raftsman_metadata::{ConfigResource, KafkaOrigin, MetadataRecord, NodeLimits};
 use raftsman_protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
@@ -56,13 +56,21 @@ fn three_brokers_keep_three_copies_and_acknowledge_with_two() {
 
 #[test]
 fn a_topic_waits_for_the_brokers_of_a_starting_cluster() {
-    let [combined, dedicated] = [true, false].map(|is_broker| Some(features::of_controller(is_broker)));
-    for (third, expected) in [(combined.clone(), None), (None, None), (dedicated, Some((1, 1)))] {
-        let reports = [(BrokerId(1), combined.clone()), (BrokerId(2), combined.clone()), (BrokerId(3), third)];
-        let settings = ClusterSettings { is_broker: true, ..ClusterSettings::default() };
-        let mut world = with_brokers(World::formed_by(Controllers(reports.into()), settings), 2);
+    let mut world = World::new(ClusterSettings::default());
+    for (broker, expected) in [(1, None), (2, None), (3, Some((3, 2)))] {
+        let mut request = registration(broker, 0);
+        request.features.push((features::EXPECTS_THREE_BROKERS.0.into(), 0, 0));
+        world.run(&Request::RegisterBroker(request));
+        world.run(&Request::UnfenceBroker(world.reference(broker)));
         assert_eq!(create(&mut world, -1), expected);
     }
+}
+
+#[test]
+fn a_cordoned_broker_does_not_lower_the_factor() {
+    let mut world = cluster(2);
+    world.run(&Request::RegisterBroker(RegisterBroker { is_cordoned: true, ..registration(3, 0) }));
+    assert_eq!(create(&mut world, -1), None);
 }
 
 #[test]
@@ -89,7 +97,9 @@ fn the_minimum_rises_only_when_added_replicas_are_in_sync() {
 fn the_highest_value_in_the_files_applies_unless_there_is_a_dynamic_one() {
     let mut world = cluster(3);
     create(&mut world, -1);
-    for (broker, value, expected) in [(1, Some(1), 1), (2, Some(3), 3), (2, Some(1), 1), (1, None, 1), (2, None, 2)] {
+    // A minimum of 1 needs all brokers.
+    let steps = [(1, Some(1), 2), (2, Some(3), 3), (2, Some(1), 2), (3, Some(1), 1), (1, None, 2)];
+    for (broker, value, expected) in steps {
         restart_with(&mut world, broker, value);
         assert_eq!(min_isr(&world), expected, "broker {broker} has {value:?}");
     }
@@ -107,7 +117,7 @@ fn finalizing_replaces_the_value_that_the_cluster_was_created_with() {
         world.image.features.insert(RAFTSMAN_METADATA_VERSION.into(), 6);
         set_dynamic(&mut world, stored);
         create(&mut world, -1);
-        restart_with(&mut world, 2, file);
+        (1..=3).for_each(|broker| restart_with(&mut world, broker, file));
         assert_eq!(min_isr(&world).to_string(), stored, "nodes of release 0.6.0 know only the stored value");
 
         let feature = RAFTSMAN_METADATA_VERSION.into();

@@ -63,7 +63,7 @@ pub struct MetadataImage {
     pub recorded_broken_links: OrdSet<BrokenLink>,
     /// The limits that each registered node last reported.
     pub node_limits: OrdMap<BrokerId, NodeLimits>,
-    /// The highest `min.insync.replicas` in `node_limits`, and so in any registered node's server.properties.
+    /// The `min.insync.replicas` that follows from the nodes' server.properties. It is derived from `node_limits`.
     pub static_min_isr: Option<i32>,
     /// The topics. They are ordered by ID, so that decisions that iterate over them are the same on every node.
     pub topics: OrdMap<TopicId, Arc<TopicImage>>,

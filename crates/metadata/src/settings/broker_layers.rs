@@ -28,7 +28,7 @@ impl MetadataImage {
         let given = names.iter().filter_map(|name| Some((name, file.get(*name)?)));
         given.for_each(|(name, value)| push(name, value, ConfigSource::StaticBrokerConfig));
         if name == node::DEFAULT_REPLICATION_FACTOR.name() {
-            push(name, &self.default_replication_factor(0).to_string(), ConfigSource::DefaultConfig);
+            push(name, &self.default_replication_factor().to_string(), ConfigSource::DefaultConfig);
             return layers;
         }
         let defaults = names.iter().filter_map(|name| Some((name, ConfigKey::of_node(name)?.default?)));

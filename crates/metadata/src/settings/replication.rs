@@ -1,6 +1,7 @@
 //! How many copies a topic has, and how many must acknowledge a write, if the topic does not say.
 
 use raftsman_settings::{node, topic};
+use raftsman_types::BrokerId;
 
 use super::layers::{ConfigSource, ResolvedConfig};
 use crate::{MetadataImage, PartitionImage, TopicImage, features};
@@ -12,14 +13,26 @@ pub const DEFAULT_REPLICATION_FACTOR: usize = 3;
 pub const DEFAULT_MIN_INSYNC_REPLICAS: usize = 2;
 
 impl MetadataImage {
-    /// Returns the replication factor of a new topic if no setting gives one. `expected_brokers` have yet to register.
-    pub fn default_replication_factor(&self, expected_brokers: usize) -> usize {
-        let brokers = self.brokers.len() + expected_brokers;
-        if self.origin.is_some() || brokers < DEFAULT_REPLICATION_FACTOR {
-            return 1;
-        }
-        let cordoned = self.brokers.values().filter(|broker| self.is_cordoned(broker)).count();
-        (brokers - cordoned).clamp(1, DEFAULT_REPLICATION_FACTOR)
+    /// Returns the replication factor of a new topic if no setting gives one.
+    ///
+    /// While an expected broker has yet to register, creating a topic fails and can be repeated, whereas the topic would
+    /// keep its single replica.
+    pub fn default_replication_factor(&self) -> usize {
+        let is_replicated = self.brokers.len() >= DEFAULT_REPLICATION_FACTOR
+            || self.brokers.values().any(|broker| features::expects_three_brokers(broker));
+        if is_replicated && self.origin.is_none() { DEFAULT_REPLICATION_FACTOR } else { 1 }
+    }
+
+    /// The highest value in any node's file applies. A value of 1 is below the default, so all brokers or all
+    /// controllers must have it. One node with an old sample file would otherwise weaken the whole cluster.
+    pub(crate) fn update_static_min_isr(&mut self) {
+        let of_node = |id: &BrokerId| self.node_limits.get(id)?.min_insync_replicas;
+        let is_unanimous = |nodes: Vec<&BrokerId>| !nodes.is_empty() && nodes.iter().all(|id| of_node(id).is_some());
+        self.static_min_isr = self.node_limits.keys().filter_map(of_node).max().filter(|highest| {
+            *highest >= DEFAULT_MIN_INSYNC_REPLICAS as i32
+                || is_unanimous(self.brokers.keys().collect())
+                || is_unanimous(self.controllers.keys().collect())
+        });
     }
 
     /// Returns a partition's effective `min.insync.replicas`, capped at the number of replicas as in Kafka.
@@ -58,7 +71,7 @@ impl MetadataImage {
             return 1;
         }
         let lowest = topic.and_then(|topic| topic.partitions.values().map(|it| min_isr_of_partition(it)).min());
-        lowest.unwrap_or_else(|| min_isr_of(self.default_replication_factor(0)))
+        lowest.unwrap_or_else(|| min_isr_of(self.default_replication_factor()))
     }
 
     /// A cluster that was taken over keeps Kafka's default, and so does one that may have nodes of release 0.6.0.

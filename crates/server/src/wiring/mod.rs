@@ -155,7 +155,6 @@ pub(crate) fn controller_config(
         defaults: ClusterSettings {
             num_partitions: settings.number(node::NUM_PARTITIONS)?,
             default_replication_factor: settings.given_number(node::DEFAULT_REPLICATION_FACTOR)?,
-            is_broker: config.roles.broker,
             unclean_leader_election: settings.flag(node::UNCLEAN_LEADER_ELECTION_ENABLE),
             auto_leader_rebalance: settings.flag(node::AUTO_LEADER_REBALANCE_ENABLE),
             leader_rebalance_delay: Duration::from_secs(
@@ -309,7 +308,7 @@ mod tests {
         let controller =
             controller_config(&config, &NodeSecurity::load(&config).unwrap(), &Directories::default()).unwrap();
         assert_eq!((controller.voters.len(), controller.defaults.limits.min_insync_replicas), (1, None));
-        let mut defaults = ClusterSettings { is_broker: true, ..ClusterSettings::default() };
+        let mut defaults = ClusterSettings::default();
         defaults.limits.partition_bytes = broker.memory.limit.map(|_| broker.memory.state_pool() as u64);
         assert_eq!(controller.defaults, defaults);
         assert_eq!((controller.advertised_port, controller.raft), (9093, RaftTimings::default()));

@@ -176,7 +176,10 @@ fn place(
         count => count,
     };
     let replication_factor = match topic.replication_factor {
-        -1 => default_replication_factor(context),
+        -1 => match context.settings.default_replication_factor {
+            Some(given) => given.max(1),
+            None => context.image.default_replication_factor() as i32,
+        },
         factor if factor < 1 => {
             let message = "Replication factor must be larger than 0, or -1 to use the default value.";
             return Err(rejection(ErrorCode::InvalidReplicationFactor, message));
@@ -188,14 +191,6 @@ fn place(
     }
     check_limits(partition_count as usize, replication_factor as usize, partitions_left)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
-}
-
-/// While a cluster starts, a controller's broker may not have registered yet. The creation then fails and can be
-/// repeated, whereas a topic would keep its single replica.
-fn default_replication_factor(context: &DecisionContext<'_>) -> i32 {
-    let expected = context.controllers.unregistered_brokers(context.image, context.settings.is_broker);
-    let fitting = || context.image.default_replication_factor(expected) as i32;
-    context.settings.default_replication_factor.unwrap_or_else(fitting).max(1)
 }
 
 fn manual_assignment(

@@ -28,17 +28,6 @@ impl Controllers {
         })
     }
 
-    /// Counts the controllers that are also brokers, but have not registered as such. A voter that has never responded
-    /// is assumed to have the same roles as this node, which `is_broker` describes.
-    pub(in crate::decide) fn unregistered_brokers(&self, image: &MetadataImage, is_broker: bool) -> usize {
-        let is_expected = |(id, reported): &(&BrokerId, &Option<Vec<FeatureRange>>)| match reported {
-            _ if image.brokers.contains_key(*id) => false,
-            Some(supported) => features::levels(supported, features::BROKER_ROLE).contains(&1),
-            None => is_broker && !image.controllers.contains_key(*id),
-        };
-        self.0.iter().filter(is_expected).count()
-    }
-
     /// Returns a `RegisterController` record for each controller whose reported features differ from those in the
     /// image. Returns no records below `raftsman.metadata.version` 1, which introduced the record.
     pub fn registrations(&self, image: &MetadataImage) -> Vec<MetadataRecord> {

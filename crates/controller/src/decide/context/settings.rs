@@ -10,8 +10,6 @@ pub struct ClusterSettings {
     pub num_partitions: i32,
     /// `default.replication.factor`, if server.properties sets it.
     pub default_replication_factor: Option<i32>,
-    /// Whether this node is also a broker.
-    pub is_broker: bool,
     pub unclean_leader_election: bool,
     pub auto_leader_rebalance: bool,
     /// The delay before leadership moves back to a preferred replica, counted from when its broker came back or it
@@ -41,7 +39,6 @@ impl Default for ClusterSettings {
         ClusterSettings {
             num_partitions: 1,
             default_replication_factor: None,
-            is_broker: false,
             unclean_leader_election: false,
             auto_leader_rebalance: true,
             leader_rebalance_delay: Duration::from_secs(10),

@@ -25,7 +25,7 @@ impl Members {
         let membership = self.node.metrics().borrow().membership_config.membership().clone();
         let voters = membership.voter_ids().filter_map(|id| membership.get_node(&id));
         let mut reports: BTreeMap<_, _> = voters.map(|node| (node.node_id, None)).collect();
-        reports.insert(self.node.node_id(), Some(self.node.features.clone()));
+        reports.insert(self.node.node_id(), Some(features::supported()));
         let attempts = if self.node.feed.image().cluster_id.is_some() { ATTEMPTS } else { FORMATION_ATTEMPTS };
         for _ in 0..attempts {
             let silent = membership.nodes().filter(|(_, node)| reports.get(&node.node_id).is_none_or(Option::is_none));

@@ -20,7 +20,6 @@ use openraft::errors::{ClientWriteError, Fatal, ForwardReason, RaftError};
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 use openraft::{Config, Raft, SnapshotPolicy};
 use raftsman_env::time::timeout;
-use raftsman_metadata::features;
 use raftsman_metadata::{EntryOutcome, MetadataEntry};
 use raftsman_net::overload::{extend, sleep};
 use raftsman_rpc::metadata::Batch;
@@ -77,8 +76,6 @@ pub(crate) struct RaftNode {
     pub(super) leaders: Leaders,
     pub timeouts: Arc<Timeouts>,
     pub(crate) limits: raftsman_metadata::NodeLimits,
-    /// The features that this controller reports.
-    pub(super) features: Vec<features::FeatureRange>,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
     /// The fatal error that stops this controller.
@@ -176,7 +173,6 @@ impl RaftNode {
             acknowledgements,
             leaders: Leaders::default(),
             limits: config.defaults.limits,
-            features: features::of_controller(config.defaults.is_broker),
             unclean_elections: Counter::default(),
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),

@@ -19,8 +19,8 @@ settings! {
         "Log directories, one per disk. Overrides log.dir."
     LOG_DIR: List = "log.dir", LIST, "/tmp/kafka-logs", AtStart, Live, Kafka;
         "Log directory if log.dirs is not set. The default applies only to a node with a properties file whose \
-         data is already there. Other nodes use raftsman-data/single or, with a properties file, the StateDirectory of \
-         their systemd unit."
+         data is already there. Otherwise such a node uses the StateDirectory of its systemd unit, or \
+         ~/.local/state/raftsman. A node without a file uses raftsman-data/single."
     LOG_DIRS_RESERVED_BYTES: i64 = "log.dirs.reserved.bytes", long(0), "268435456", AtStart, Live WhereSet, Raftsman;
         "Disk space reserved for each log directory, capped at 5% of the disk. Produce requests are rejected when \
          less is free."
