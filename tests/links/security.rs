@@ -205,6 +205,32 @@ fn protected_topics_are_copied_to_a_cluster_that_enforces_no_acls_only_on_reques
 }
 
 #[test]
+fn a_cluster_that_allows_everyone_without_an_acl_has_to_copy_the_acls() {
+    let authorizer = ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let (_source, old) = start(&[authorizer, ("super.users", "User:ANONYMOUS")]);
+    let (_destination, new) = start(&[authorizer, ("allow.everyone.if.no.acl.found", "true")]);
+    old.write("orders", "a");
+    let create = format!("link create east --from {} --dry-run", old.0.servers);
+    assert_has(&new.try_run(&create).unwrap_err(), &["Add --acls", INTO_OPEN_CLUSTER]);
+    new.run(&format!("{create} --acls"));
+}
+
+#[test]
+fn a_source_with_authentication_is_copied_to_a_cluster_without_any_only_on_request() {
+    let (_destination, new) = start(&[]);
+    for protection in [Protection::Scram, Protection::MutualTls] {
+        let mut source = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
+        let user = protection.identity(Protection::USER, &source.close(protection));
+        ["authorizer.class.name", "super.users"].iter().for_each(|key| source.node(1).unset(key));
+        source.start_nodes();
+        Side(source.access()).write("orders", "a");
+        let create = format!("{} --dry-run", create_command(&source, &user.properties()));
+        assert_has(&new.try_run(&create).unwrap_err(), &["requires no authentication", INTO_OPEN_CLUSTER]);
+        new.run(&format!("{create} {INTO_OPEN_CLUSTER}"));
+    }
+}
+
+#[test]
 fn a_link_does_not_use_the_authentication_in_the_brokers_jaas_file() {
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &SETTINGS));
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -71,6 +71,25 @@ fn a_share_group_keeps_expired_records_only_while_it_is_a_queue() {
 }
 
 #[test]
+fn a_queue_keeps_its_records_without_a_backoff_and_after_a_rollback_to_kafka() {
+    let (mut cluster, side) = start(&options(1, &[EAGER]));
+    let topics = ["jobs", "dlq.jobs", "mails", "dlq.mails"];
+    for queue in ["jobs", "mails"] {
+        side.run(&format!("queues create {queue} -p 1"));
+    }
+    side.run("kafka-configs --alter --group jobs --delete-config share.retry.backoff.ms");
+    topics.iter().for_each(|topic| submit_old(&side, topic));
+    let_retention_run(&side);
+    assert_eq!(topics.map(|topic| log_start(&side, topic)), [0; 4]);
+
+    let node = cluster.node(1);
+    node.stop(WAIT_TIMEOUT);
+    node.start_command(&["takeover", "--back"]);
+    assert!(node.wait_for_exit(WAIT_TIMEOUT).success(), "{}", node.output());
+    node.wait_for_line(&["retention.ms=-1 is written to dlq.jobs, dlq.mails, jobs, mails,"]);
+}
+
+#[test]
 fn a_restore_keeps_expired_records_for_their_retention_time_and_jobs_until_they_are_finished() {
     let (_directory, url) = directory_bucket();
     let settings = |check_interval_ms| {

@@ -44,17 +44,30 @@ const PROTECTIVE: &[&str] = &[
 /// The first two words of a setting for a single listener.
 const OF_LISTENER: &str = "listener.name";
 
-/// A misspelled key does no harm if the intended one is set too.
+/// The prefixes of the settings of vendors' HTTP servers.
+const OF_OTHER_SERVERS: [&str; 3] = ["confluent.", "kafka.rest.", "rest."];
+
+/// A misspelled key does no harm if the intended one has the same value.
 ///
 /// # Errors
 /// The message names all misspelled keys, and none of their values.
 pub(crate) fn check(settings: &Settings) -> Result<(), ConfigError> {
     let misspelled = settings.keys().filter_map(|(key, from)| {
-        let intended = intended_key(key, settings.as_written(key)?)?;
-        settings.as_written(&intended).is_none().then(|| format!("{key} ({from}) resembles {intended}"))
+        let value = settings.as_written(key)?;
+        let intended = intended_key(key, value)?;
+        (settings.as_written(&intended) != Some(value)).then(|| format!("{key} ({from}) resembles {intended}"))
     });
     let misspelled = Vec::from_iter(misspelled);
     if misspelled.is_empty() { Ok(()) } else { Err(ConfigError::Misspelled(misspelled.join("; "))) }
+}
+
+/// Whether an unknown key asks a Kafka listener to require client certificates.
+pub(crate) fn requires_client_certificates(key: &str, value: &str) -> bool {
+    let name = normalized(key);
+    value.eq_ignore_ascii_case("required")
+        && name.contains("client.auth")
+        && ConfigKey::of_node_or_listener(key).is_none()
+        && !OF_OTHER_SERVERS.iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// The security setting that an unknown key was meant to be, if any.
@@ -64,7 +77,9 @@ fn intended_key(key: &str, value: &str) -> Option<String> {
     }
     let has_secure_protocol = value.contains("SSL") || value.contains("SASL");
     let listeners = has_secure_protocol.then_some(node::LISTENERS.name());
-    let by_value = is_authorizer_class(value).then_some(node::AUTHORIZER_CLASS_NAME.name());
+    let class_key = node::AUTHORIZER_CLASS_NAME.name();
+    // With a prefix, the correct key has an error of its own.
+    let by_value = (is_authorizer_class(value) && !key.ends_with(&format!(".{class_key}"))).then_some(class_key);
     let general = resembled(key, PROTECTIVE.iter().copied().chain(listeners)).or(by_value);
     general.map(str::to_owned).or_else(|| intended_listener_key(key))
 }
@@ -85,7 +100,11 @@ fn intended_listener_key(key: &str) -> Option<String> {
     Some(format!("{OF_LISTENER}{names}{general}"))
 }
 
-/// Ignores the case and the kind of separators.
 fn resembled(name: &str, known: impl Iterator<Item = &'static str>) -> Option<&'static str> {
-    similar(&name.to_ascii_lowercase().replace(['_', '-'], "."), known)
+    similar(&normalized(name), known)
+}
+
+/// Removes differences in the case and in the kind of separators.
+fn normalized(name: &str) -> String {
+    name.to_ascii_lowercase().replace(['_', '-'], ".")
 }

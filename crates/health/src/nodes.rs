@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::future::join_all;
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, NodeDescription};
 use raftsman_conditions::Condition;
-use raftsman_conditions::table::{
-    DIFFERENT_CLUSTER, GROUPS_CLAIM, LISTENERS_UNKNOWN, OPEN_LISTENER, UNRESPONSIVE, WRONG_ADDRESS,
-};
+use raftsman_conditions::table::{DIFFERENT_CLUSTER, LISTENERS_UNKNOWN, OPEN_LISTENER, UNRESPONSIVE, WRONG_ADDRESS};
 use raftsman_config::Endpoint;
 use raftsman_net::join_host_port;
 use raftsman_settings::node;
@@ -35,7 +33,6 @@ pub struct Nodes {
 struct Listeners {
     advertised: String,
     unauthenticated: String,
-    has_groups_claim: Option<bool>,
     /// Whether the user lacks the permission to read them.
     is_denied: bool,
 }
@@ -62,12 +59,10 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
         ));
     }
     let mut responsive = BTreeSet::new();
-    let mut claims = Vec::new();
     for (id, probed) in brokers().map(|broker| broker.node_id).zip(of_brokers) {
         match probed {
             Ok(None) => {}
-            Ok(Some(Listeners { advertised, unauthenticated, has_groups_claim, .. })) => {
-                claims.extend(has_groups_claim.map(|has_claim| (id, has_claim)));
+            Ok(Some(Listeners { advertised, unauthenticated, .. })) => {
                 responsive.insert(id);
                 for entry in explicit_entries(&advertised) {
                     let list = if entry.is_loopback() { &mut loopback } else { &mut addresses };
@@ -82,24 +77,10 @@ pub async fn ask(client: &Client, cluster: &ClusterDescription, mut servers: BTr
             Err(problem) => conditions.push(problem.on_node(id)),
         }
     }
-    conditions.extend(groups_warning(&claims));
     let shared = shared_addresses(&addresses);
     let shared_loopback = shared_addresses(&loopback).into_iter().filter(|line| !shared.contains(line)).collect();
     conditions.extend(shared.into_iter().chain(of_others.into_iter().flatten()));
     Nodes { checked: Checked { conditions, notes: Vec::new() }, shared_loopback, responsive }
-}
-
-/// Warns if only some brokers have a groups claim.
-fn groups_warning(claims: &[(i32, bool)]) -> Option<Condition> {
-    let without = Vec::from_iter(claims.iter().filter(|(_, has_claim)| !has_claim).map(|(id, _)| id));
-    (!without.is_empty() && without.len() < claims.len()).then(|| {
-        let message = format!(
-            "a group's DENY may have no effect on these brokers: {}. Set {} on all nodes, with release 0.5.0 or later",
-            listed(&without, 10),
-            node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME
-        );
-        Condition::new(&GROUPS_CLAIM, message)
-    })
 }
 
 /// Returns a problem, or else the broker's listeners. Returns `None` if the broker itself was not reached.
@@ -122,14 +103,12 @@ async fn probe(
     let settings = async {
         let [advertised, unauthenticated] = [node::ADVERTISED_LISTENERS, node::UNAUTHENTICATED_LISTENERS]
             .map(|key| client.broker_config(id, key.name()));
-        let groups_claim = client.broker_config(id, node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME.name());
-        tokio::try_join!(advertised, unauthenticated, groups_claim)
+        tokio::try_join!(advertised, unauthenticated)
     };
     match timeout(options.request_timeout, settings).await {
-        Ok(Ok((advertised, unauthenticated, groups_claim))) => Ok(Some(Listeners {
+        Ok(Ok((advertised, unauthenticated))) => Ok(Some(Listeners {
             advertised: advertised.unwrap_or_default(),
             unauthenticated: unauthenticated.unwrap_or_default(),
-            has_groups_claim: Some(groups_claim.is_some_and(|name| !name.is_empty())),
             is_denied: false,
         })),
         Ok(Err(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => {

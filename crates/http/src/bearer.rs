@@ -10,8 +10,8 @@ use axum::http::{HeaderMap, StatusCode};
 use raftsman_broker::api::BrokerState;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time};
+use raftsman_metadata::MetadataImage;
 use raftsman_metadata::features::{check_user_groups, impersonates_unknown_groups};
-use raftsman_metadata::{MetadataImage, Permission};
 use raftsman_net::{SaslServer, TokenRejection};
 use raftsman_sasl::{Identity, token_digest};
 use raftsman_types::{Caller, Principal, WallTime};
@@ -32,22 +32,6 @@ type Outcome = Result<(Caller, Instant), (StatusCode, &'static str)>;
 pub struct BearerTokens {
     listeners: Vec<Arc<SaslServer>>,
     cache: Mutex<HashMap<Key, (Identity, Instant)>>,
-    group_denials: GroupDenials,
-}
-
-/// A metadata version, and whether it has a DENY for a group. A node that ignores groups would miss that DENY.
-#[derive(Default)]
-pub struct GroupDenials(Mutex<(u64, bool)>);
-
-impl GroupDenials {
-    pub fn exist_in(&self, image: &MetadataImage) -> bool {
-        let (version, has_denial) = &mut *self.0.lock();
-        if std::mem::replace(version, image.version) != image.version {
-            *has_denial =
-                image.acls.iter().any(|(_, acl)| acl.permission == Permission::Deny && acl.user_group().is_some());
-        }
-        *has_denial
-    }
 }
 
 impl BearerTokens {
@@ -71,7 +55,7 @@ impl BearerTokens {
     }
 
     async fn admit(&self, caller: &Caller, token: &str, image: &MetadataImage) -> Outcome {
-        if self.listeners.iter().any(|listener| !listener.has_groups_claim()) && self.group_denials.exist_in(image) {
+        if self.listeners.iter().any(|listener| !listener.has_groups_claim()) && image.acls.has_group_denial() {
             let why = "an ACL denies access to a group, but this node ignores the groups of tokens: set \
                        sasl.oauthbearer.groups.claim.name on all nodes";
             return Err((StatusCode::UNAUTHORIZED, why));

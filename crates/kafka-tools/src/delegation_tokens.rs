@@ -126,7 +126,7 @@ fn explained(error: ClientError) -> Failure {
         Some(ErrorCode::DelegationTokenRequestNotAllowed) => {
             "authenticate with SASL or a client certificate, not with a token; pass the credentials with \
              --command-config. A user with groups from an identity provider cannot create tokens, nor can one whose \
-             OAuth token lacks the groups claim"
+             groups are unknown"
         }
         Some(ErrorCode::DelegationTokenAuthorizationFailed) => {
             "a token for another user needs CreateTokens on that user"

@@ -8,7 +8,8 @@ use raftsman_protocol::Str;
 use raftsman_records::BatchError;
 use raftsman_replica_manager::{AppendError, FetchError};
 use raftsman_settings::node::{
-    AUTHORIZER_CLASS_NAME, AUTHORIZER_LOG_ONLY, LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY, LINK_CREDENTIALS_OLD_KEY,
+    ALLOW_EVERYONE_IF_NO_ACL_FOUND, AUTHORIZER_CLASS_NAME, AUTHORIZER_LOG_ONLY, LINK_CONFIG_DIR, LINK_CREDENTIALS_KEY,
+    LINK_CREDENTIALS_OLD_KEY,
 };
 use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
 
@@ -64,7 +65,17 @@ pub enum SettingsError {
         "ACLs protect the source's records, but this cluster enforces none, so all its clients could read them. Start \
          its nodes with {AUTHORIZER_CLASS_NAME} and without {AUTHORIZER_LOG_ONLY}, or add --into-open-cluster"
     )]
-    UnsecuredDestination,
+    DestinationWithoutAcls,
+    #[error(
+        "ACLs protect the source's records, but this cluster has {ALLOW_EVERYONE_IF_NO_ACL_FOUND}=true, so all its \
+         clients could read them. Add --acls, which needs Describe on the source cluster, or add --into-open-cluster"
+    )]
+    AclsNotCopied,
+    #[error(
+        "the link authenticates to the source, but this cluster requires no authentication, so anyone who reaches it \
+         could read the records. Secure its listeners, or add --into-open-cluster"
+    )]
+    DestinationWithoutAuthentication,
 }
 
 /// Why the source cluster cannot be read.

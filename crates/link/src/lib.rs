@@ -37,5 +37,5 @@ pub use rules::batches::read_batches;
 pub use rules::group_progress::GroupProgress;
 pub use rules::pages::pages;
 pub use rules::progress::link_coordinator;
-pub use running::{LinkHost, LocalCluster};
+pub use running::{LinkHost, LocalCluster, Protection};
 pub use service::LinkService;

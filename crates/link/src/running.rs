@@ -51,12 +51,22 @@ pub struct LinkHost {
     /// `link.sync.interval.ms`.
     pub sync_interval: Duration,
     pub credentials: CredentialSettings,
-    /// Whether this broker has an authorizer that is not in log-only mode.
-    pub enforces_acls: bool,
+    pub protection: Protection,
     pub images: watch::Receiver<Arc<MetadataImage>>,
     pub replicas: ReplicaManager,
     pub cluster: Box<dyn LocalCluster>,
     pub conditions: NodeConditions,
+}
+
+/// How a broker protects its records.
+#[derive(Debug, Clone, Copy)]
+pub struct Protection {
+    /// Whether any of its listeners does. The others may be reachable only by nodes.
+    pub requires_authentication: bool,
+    /// Whether it has an authorizer that is not in log-only mode.
+    pub enforces_acls: bool,
+    /// `allow.everyone.if.no.acl.found`.
+    pub allows_if_no_acl: bool,
 }
 
 impl LinkHost {

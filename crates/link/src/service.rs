@@ -217,9 +217,6 @@ impl LinkService {
         let mut notes = Vec::from_iter(self.host.credentials.protect(&image, request)?);
         let source = Source::connect(&self.host, &request.name, &settings).await?;
         let mut survey = source.survey(&[], &mut notes).await?;
-        if !self.host.enforces_acls && !request.force && source.has_authorizer().await? {
-            return Err(SettingsError::UnsecuredDestination.into());
-        }
         source.add_promotions(&image, &mut survey, &mut notes).await?;
         if features::has_link_accounts(&image) {
             let is_original =
@@ -246,7 +243,30 @@ impl LinkService {
         let topics = survey.topics.into_values().collect();
         request.sync = LinkSync { source_cluster_id: survey.cluster_id, topics, ..Default::default() };
         source.add_access(&settings, &mut request.sync, &mut notes).await?;
+        if !request.force {
+            self.check_protection(&source, request.sync.acls.is_some()).await?;
+        }
         Ok(notes)
+    }
+
+    /// Rejects a source that protects its records in a way that this cluster does not.
+    async fn check_protection(&self, source: &Source, copies_acls: bool) -> Result<(), LinkError> {
+        let own = self.host.protection;
+        let without_acls = match own.enforces_acls {
+            false => Some(SettingsError::DestinationWithoutAcls),
+            true => (own.allows_if_no_acl && !copies_acls).then_some(SettingsError::AclsNotCopied),
+        };
+        if let Some(error) = without_acls
+            && source.has_authorizer().await?
+        {
+            return Err(error.into());
+        }
+        let security = &source.client.options().security;
+        let authenticates = security.auth().is_some() || security.tls().is_some_and(|tls| tls.has_certificate());
+        if authenticates && !own.requires_authentication {
+            return Err(SettingsError::DestinationWithoutAuthentication.into());
+        }
+        Ok(())
     }
 }
 

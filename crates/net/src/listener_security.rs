@@ -39,6 +39,12 @@ impl ListenerSecurity {
         self.tls.is_none() && self.sasl.is_none()
     }
 
+    /// Whether every client has to authenticate, with SASL or a certificate.
+    pub fn requires_authentication(&self) -> bool {
+        self.previous != Some(PreviousProtocol::Plaintext)
+            && (self.sasl.is_some() || self.tls.as_ref().is_some_and(|tls| tls.requires_client_certificates()))
+    }
+
     /// The principal of a client that uses neither SASL nor a certificate.
     pub fn default_principal(&self) -> Principal {
         self.principal.clone().unwrap_or_else(Principal::anonymous)

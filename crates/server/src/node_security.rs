@@ -13,7 +13,7 @@ use raftsman_net::SecurityProtocol;
 use raftsman_net::{ListenerSecurity, PreviousProtocol, SaslCredentials, Security, ServerTls};
 use raftsman_sasl::NodeNames;
 use raftsman_settings::node;
-use raftsman_types::Principal;
+use raftsman_types::{Principal, UserGroups};
 
 use crate::certificates::Certificates;
 use crate::logging;
@@ -119,19 +119,23 @@ impl NodeSecurity {
         let claim = node::SASL_OAUTHBEARER_GROUPS_CLAIM_NAME;
         let has_claim = config.settings.text(claim).is_some_and(|name| !name.is_empty());
         if !has_claim && servers().any(|server| server.has_groups_claim()) {
-            let why =
-                "a listener's own groups claim only overrides it, and `raftsman health` compares it between nodes";
+            let why = "a listener's own groups claim only overrides that of the node";
             return Err(ConfigError::Missing { key: claim.name(), why: why.to_owned() });
         }
         let has_groups = has_claim || self.single_sign_on.as_ref().is_some_and(|it| it.rules.groups_claim.is_some());
         for (name, listener) in &self.listeners {
             if has_groups && listener.sasl.as_ref().is_some_and(|it| it.takes_signed_tokens() && !it.has_groups_claim())
             {
-                let why = format!("this node uses groups, but the listener {name} would ignore their DENY ACLs");
+                let why = format!("this node uses groups, but the listener {name} would ignore those of its clients");
                 return Err(ConfigError::Missing { key: claim.name(), why });
             }
         }
-        servers().for_each(|server| server.use_node_facts(names.clone(), has_groups));
+        let provider_groups = match has_groups {
+            true => UserGroups::UNKNOWN,
+            false if servers().any(|server| server.takes_signed_tokens()) => UserGroups::UNREAD,
+            false => UserGroups::NONE,
+        };
+        servers().for_each(|server| server.use_node_facts(names.clone(), provider_groups.clone()));
         self.log_bearer_tokens(config);
         Ok(())
     }

@@ -9,10 +9,11 @@ use raftsman_metadata::{
 };
 use raftsman_protocol::messages::cluster_metadata_records::*;
 use raftsman_protocol::{EncodeError, Str};
-use raftsman_settings::{ConfigKey, GroupSettings, Origin, TopicConfig, group, node, topic};
+use raftsman_settings::{ConfigKey, GroupSettings, Origin, TopicConfig, group, node, retention, topic};
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
+use crate::kept_records::{kept_topics, report_unbound_groups};
 use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
 use crate::topic_defaults::{convert_for_kafka, inherited_retention};
 
@@ -65,6 +66,7 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
     findings.obstacles.extend(topics_in_bucket(image).into_iter().chain(cluster_links(image)));
     findings.obstacles.extend(postponed_deliveries(image));
+    report_unbound_groups(image, &mut findings);
     report_group_acls(image, &mut findings);
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
@@ -80,7 +82,8 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
         }
     }
     let producer_ids = ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id: image.next_producer_id };
-    let rest = config_records(image, metadata_version, &mut findings).into_iter().chain(access_records(image));
+    let rest =
+        config_records(image, metadata_version, options.now, &mut findings).into_iter().chain(access_records(image));
     records.extend(rest.map(|record| (record, 0)));
     records.extend((image.next_producer_id > 0).then_some((KafkaRecord::ProducerIds(producer_ids), 0)));
     let position = export_position(image);
@@ -107,7 +110,7 @@ fn report_group_acls(image: &MetadataImage, findings: &mut Findings) {
     }));
 }
 
-/// Returns an obstacle for each setting in use that postpones the delivery of records, because Kafka has none of them.
+/// Returns an obstacle for each setting in use without which workers would get jobs too early or out of order.
 fn postponed_deliveries(image: &MetadataImage) -> impl Iterator<Item = String> {
     let obstacle = |resource_type, key: &str, is_used: fn(&Settings) -> bool, effect: &str| {
         let using = image.configs_of(resource_type).filter(|(_, settings)| is_used(settings));
@@ -125,12 +128,6 @@ fn postponed_deliveries(image: &MetadataImage) -> impl Iterator<Item = String> {
             topic::DELIVERY_DELAY_MS.name(),
             |settings| topic::DELIVERY_DELAY_MS.set_in(settings).is_some_and(|delay_ms| delay_ms >= 0),
             "deliver jobs before they are due",
-        ),
-        obstacle(
-            ConfigResourceType::Group,
-            group::SHARE_RETRY_BACKOFF_MS.name(),
-            |settings| group::SHARE_RETRY_BACKOFF_MS.set_in(settings).is_some_and(|backoff_ms| backoff_ms > 0),
-            "retry failed jobs immediately",
         ),
         obstacle(
             ConfigResourceType::Group,
@@ -259,13 +256,23 @@ fn partition_record(topic_id: TopicId, index: i32, partition: &PartitionImage, v
     })
 }
 
-fn config_records(image: &MetadataImage, metadata_version: i16, findings: &mut Findings) -> Vec<KafkaRecord> {
+fn config_records(
+    image: &MetadataImage,
+    metadata_version: i16,
+    now: WallTime,
+    findings: &mut Findings,
+) -> Vec<KafkaRecord> {
     let mut configs = image.configs.clone();
     let mut change = |resource: ConfigResource, change: &dyn Fn(&mut Settings)| {
         change(std::sync::Arc::make_mut(configs.entry(resource).or_default()));
     };
     for (name, inherited) in inherited_retention(image, findings) {
         change(ConfigResource::topic(name), &|settings| settings.extend(inherited.clone()));
+    }
+    for name in kept_topics(image, now, findings) {
+        change(ConfigResource::topic(name), &|settings| {
+            settings.insert(topic::RETENTION_MS.name().into(), retention::UNLIMITED.into());
+        });
     }
     if image.topic_by_name(SHARE_STATE_TOPIC).is_some() {
         // Kafka writes incremental updates to this topic, so the topic must not be compacted.

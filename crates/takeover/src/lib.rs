@@ -10,6 +10,7 @@ pub mod agreement;
 mod export;
 mod findings;
 mod import;
+mod kept_records;
 pub mod kraft;
 mod node_check;
 mod topic_defaults;

@@ -39,6 +39,11 @@ impl ClientTls {
         self.0.current().config.clone()
     }
 
+    /// Whether the client has a certificate to authenticate with.
+    pub fn has_certificate(&self) -> bool {
+        self.config().client_auth_cert_resolver.has_certs()
+    }
+
     /// The name that the server's certificate must have, for a host name or an address.
     pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, TlsError> {
         // Strip the zone of an IPv6 address, because certificates never include a zone.

@@ -54,6 +54,10 @@ impl ServerTls {
         self.stores.current().inputs.settings.mapping_rules.apply(&subject).map(Some)
     }
 
+    pub fn requires_client_certificates(&self) -> bool {
+        self.stores.current().inputs.settings.client_auth() == ClientAuth::Required
+    }
+
     /// The principal name to which this listener would map its own certificate.
     pub fn own_principal(&self) -> Option<String> {
         let current = self.stores.current();

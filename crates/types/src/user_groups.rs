@@ -15,6 +15,7 @@ enum Membership {
     #[default]
     None,
     Unknown,
+    Unread,
     Listed(Arc<Listed>),
 }
 
@@ -36,6 +37,9 @@ impl UserGroups {
     pub const NONE: UserGroups = UserGroups(Membership::None);
     /// The caller may be in any group, so the DENY of every group applies, and the ALLOW of none.
     pub const UNKNOWN: UserGroups = UserGroups(Membership::Unknown);
+    /// The caller's OAuth listener has no groups claim. Its groups are unknown while an ACL denies access to a group.
+    /// Otherwise it has none, so that a cluster that does not use groups restricts nothing.
+    pub const UNREAD: UserGroups = UserGroups(Membership::Unread);
 
     /// The names have no prefix `Group:`.
     pub fn new(mut names: Vec<String>) -> UserGroups {
@@ -64,13 +68,13 @@ impl UserGroups {
 
     #[inline]
     pub fn is_unknown(&self) -> bool {
-        matches!(self.0, Membership::Unknown)
+        matches!(self.0, Membership::Unknown | Membership::Unread)
     }
 
     pub fn names(&self) -> &[String] {
         match &self.0 {
             Membership::Listed(listed) => &listed.names,
-            Membership::None | Membership::Unknown => &[],
+            Membership::None | Membership::Unknown | Membership::Unread => &[],
         }
     }
 
@@ -88,7 +92,7 @@ impl UserGroups {
     /// The first names and the number of the others, for a log line.
     pub fn summary(&self) -> Option<String> {
         match &self.0 {
-            Membership::None => None,
+            Membership::None | Membership::Unread => None,
             Membership::Unknown => Some("(unknown)".to_owned()),
             Membership::Listed(listed) => Some(crate::listed(&listed.names, MAX_SUMMARY_NAMES)),
         }

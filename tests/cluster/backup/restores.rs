@@ -244,6 +244,10 @@ fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
     let mut new = one_node(&to_url);
     let tools = new.tools();
     let restore = |words: &[&str]| tools.run("restore", &[&["--from", &from_url], words].concat());
+    new.node(1).stop(WAIT_TIMEOUT);
+    new.node(1).set("allow.everyone.if.no.acl.found", "true");
+    new.start_nodes();
+    assert!(restore(&["--topic", "orders"]).unwrap_err().contains("no ACL for orders"));
     let only_logs: fn(&mut ProcessNode) = |node| node.set("authorizer.log.only", "true");
     let has_none: fn(&mut ProcessNode) =
         |node| ["authorizer.log.only", "authorizer.class.name", "super.users"].iter().for_each(|key| node.unset(key));

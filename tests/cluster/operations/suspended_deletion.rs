@@ -51,7 +51,12 @@ fn the_retention_of_restored_metadata_applies_only_after_the_confirmation() {
     wait_for_health(&cluster.nodes[0], true, &[]);
     restart_all(&mut cluster, || restore(&node));
     assert!(run(&cluster, "resume-deletion", &["--dry-run"]).starts_with("Would confirm: the logs of broker 1"));
-    restart_all(&mut cluster, || ());
+    let stopped = cluster.node(1);
+    stopped.stop(WAIT_TIMEOUT);
+    stopped.start_command(&["takeover", "--back"]);
+    assert!(!stopped.wait_for_exit(WAIT_TIMEOUT).success());
+    stopped.wait_for_line(&["deletion is suspended on broker 1", NEWER_LOGS, "Nothing was changed"]);
+    cluster.start_nodes();
     wait_for_health(&cluster.nodes[0], false, &[NEWER_LOGS, CONFIRM]);
     assert!(http::get(metrics, "/metrics").contains("raftsman_deletion_suspended{cause=\"newer_logs\"} 1"));
     assert_eq!(values(&cluster), ["a"]);

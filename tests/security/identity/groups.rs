@@ -165,20 +165,51 @@ fn a_broker_without_the_claim_is_reported_and_rejects_bearer_tokens_once_a_group
         let mut command = RunningCommand::start(&words, |_| {});
         (command.wait(WAIT_TIMEOUT).success(), command.output())
     };
-    for line in ["health", "kafka-acls --add --deny-principal Group:guests --topic orders"] {
-        let line = format!("{line} --bootstrap-server {}", rig.cluster.bootstrap_servers());
-        wait_until(
-            &line,
-            WAIT_TIMEOUT,
-            || matches!(output_of(&line), (true, text) if text.contains("brokers: 1. Set")),
-        );
-    }
+    let servers = rig.cluster.bootstrap_servers();
+    let line = format!("kafka-acls --add --deny-principal Group:guests --topic orders --bootstrap-server {servers}");
+    wait_until(&line, WAIT_TIMEOUT, || matches!(output_of(&line), (true, text) if text.contains("brokers: 1. Set")));
     wait_for_responses(401, CLAIM);
     let mut properties = std::fs::OpenOptions::new().append(true).open(&file).unwrap();
     properties.write_all(b"\nbearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT").unwrap();
     let line = format!("schemas list --registry http://{}", address(&rig.cluster.nodes[1], REGISTRY));
     let (_, text) = wait_until_some(&line, WAIT_TIMEOUT, || Some(output_of(&line)).filter(|(is_ok, _)| *is_ok));
     assert!(!text.contains("without effect"), "{text}");
+}
+
+#[test]
+fn a_listener_without_the_claim_restricts_its_clients_only_while_a_group_is_denied() {
+    let mut rig = Rig::prepare(1);
+    rig.cluster.node(1).unset(CLAIM);
+    rig.cluster.node(1).set(&format!("listener.name.misspelled.{CLAIM}"), "groups");
+    rig.cluster.start_nodes();
+    rig.cluster.tools().create_topic("orders", 1, 1);
+    add_acls(&rig.cluster, "--allow-principal User:* --topic orders --cluster");
+    let (token, create) = (rig.token(&["guests"]), "kafka-delegation-tokens --create --max-life-time-period -1");
+    let delegated = delegation_properties(&rig.run(&token, create).unwrap());
+    let wait_for_access = |is_allowed| {
+        for line in ["consume orders --registry none", "kafka-configs --alter --topic orders --add-config flush.ms=9"] {
+            wait_until(line, WAIT_TIMEOUT, || {
+                [rig.run(&token, line), rig.run_with(&delegated, line)].iter().all(|it| it.is_ok() == is_allowed)
+            });
+        }
+        assert_eq!(rig.run(&token, create).is_ok(), is_allowed);
+    };
+    wait_for_access(true);
+    add_acls(&rig.cluster, "--deny-principal Group:guests --topic orders");
+    wait_for_access(false);
+    let removal = ["--remove", "--force", "--deny-principal", "Group:guests", "--topic", "orders"];
+    rig.cluster.tools().run("kafka-acls", &removal).unwrap();
+    wait_for_access(true);
+}
+
+/// The client properties for the delegation token that `kafka-delegation-tokens --create` has printed.
+fn delegation_properties(printed: &str) -> String {
+    let row = Vec::from_iter(printed.trim().lines().last().expect("a token is printed").split_whitespace());
+    format!(
+        "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
+         required tokenauth=true username=\"{}\" password=\"{}\";",
+        row[0], row[1]
+    )
 }
 
 fn exchange(stream: &mut TcpStream, api_key: i16, version: i16, body: &[u8]) -> Vec<u8> {
@@ -239,12 +270,7 @@ fn a_delegation_token_misses_no_deny() {
     // Neither user has groups yet, and only alice has a password.
     for (owner, is_allowed) in [("ann", false), ("alice", true)] {
         let created = rig.run(&rig.issuer.token_with_all(&json!({ "sub": owner, "groups": [] })), create).unwrap();
-        let row = Vec::from_iter(created.trim().lines().last().unwrap().split_whitespace());
-        let properties = format!(
-            "sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
-             required tokenauth=true username=\"{}\" password=\"{}\";",
-            row[0], row[1]
-        );
+        let properties = delegation_properties(&created);
         for line in
             ["consume orders --registry none", "kafka-configs --alter --topic orders --add-config retention.ms=-1"]
         {

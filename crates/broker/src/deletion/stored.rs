@@ -9,7 +9,7 @@ use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_log::{StateFile, StoredState};
 use raftsman_metadata::{SuspensionCause, Suspensions};
 use raftsman_rpc::controller::StoredPosition;
-use raftsman_rpc::suspensions_to_pb;
+use raftsman_rpc::{suspensions_from_pb, suspensions_to_pb};
 
 /// Reads the metadata position that is stored in a log directory. Returns `Ok(None)` if the file does not exist or the
 /// whole directory is unreadable. An unreadable directory is safe to skip, because it is marked offline and its logs
@@ -27,6 +27,19 @@ pub(super) fn read(directory: &Path) -> Result<Option<StoredPosition>, String> {
 
 pub(super) fn write(fs: &dyn FileSystem, directory: &Path, stored: &StoredPosition) -> Result<(), String> {
     StateFile::METADATA_POSITION.write(fs, directory, &stored.encode_to_vec()).map_err(|error| error.to_string())
+}
+
+/// Returns a reason for which deletion is suspended, according to the log directories of a stopped broker.
+pub fn stored_suspension(log_dirs: &[PathBuf], cluster_id: &str) -> Option<String> {
+    let mut suspensions = Suspensions::default();
+    for directory in log_dirs {
+        match read(directory) {
+            Ok(Some(it)) if it.cluster_id == cluster_id => suspensions.merge(suspensions_from_pb(&it.suspensions)),
+            Ok(_) => {}
+            Err(error) => return Some(error),
+        }
+    }
+    suspensions.unconfirmed().next().map(|suspension| suspension.message.to_string())
 }
 
 /// Stores a deletion suspension in the log directories of a stopped broker. Once that broker starts, the whole cluster

@@ -58,7 +58,7 @@ impl ShareService {
         let previous = self.0.old_dead_letters.lock().clone();
         let mut measured = HashMap::new();
         for (topic, groups) in queues_by_topic(&image).into_values() {
-            let is_guarded = groups.iter().any(|group| image.has_queue_settings(group));
+            let is_guarded = groups.iter().any(|group| image.kept_dead_letter_topic(group).is_some());
             if is_guarded && !image.expires_jobs(&topic.name, own_id, file) {
                 continue;
             }

@@ -145,7 +145,7 @@ impl ShareService {
         }
         let measured = Vec::from_iter(self.0.backlogs.lock().keys().filter(|(_, of)| *of == at).cloned());
         for (group, _) in measured {
-            if image.is_queue(&group, topic) && readers.iter().all(|reader| reader.group != group) {
+            if image.has_jobs(&group, topic) && readers.iter().all(|reader| reader.group != group) {
                 readers.push(Reader { group, is_owner: false });
             }
         }

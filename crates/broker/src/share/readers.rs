@@ -7,7 +7,7 @@ use raftsman_protocol::Str;
 use raftsman_protocol::redrive::RECORD_SUFFIX;
 use raftsman_settings::{ShareBegin, group};
 
-/// The groups with queue settings in one metadata version.
+/// The groups with queue settings or a dead-letter topic in one metadata version.
 #[derive(Debug, Default)]
 pub(super) struct QueueIndex {
     /// By topic, the groups that need all its records until they have a position: the queue of the topic's name, and
@@ -30,7 +30,7 @@ impl QueueIndex {
     pub fn of(image: &MetadataImage) -> QueueIndex {
         let mut index = QueueIndex::default();
         for (name, settings) in image.configs_of(ConfigResourceType::Group) {
-            if !image.has_queue_settings(name) {
+            if !image.has_job_settings(name) {
                 continue;
             }
             index.has_queues = true;
@@ -39,8 +39,8 @@ impl QueueIndex {
                 true => index.owners.entry(name.to_string()).or_default().push(Str::copy_from(name)),
                 false => index.unbound.push(Str::copy_from(name)),
             }
-            if let Some(topic) = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.set_in(settings) {
-                index.owners.entry(topic).or_default().push(format!("{name}{RECORD_SUFFIX}").into());
+            if let Some(topic) = image.kept_dead_letter_topic(name) {
+                index.owners.entry(topic.name.to_string()).or_default().push(format!("{name}{RECORD_SUFFIX}").into());
             }
         }
         index

@@ -33,7 +33,7 @@ impl ShareService {
                 let limit = u64::try_from(config.retention_bytes).ok()?;
                 danger_by_size(&backlog, logs.get(&(topic.name.clone(), at.partition))?, limit)
             };
-            let can_expire = !image.is_queue(&group, topic) || image.expires_jobs(&topic.name, own_id, file);
+            let can_expire = image.expires_jobs(&topic.name, own_id, file);
             let (setting, danger) = danger_by_age(&backlog, &config).filter(|_| can_expire).or_else(by_size)?;
             let message = format!(
                 "retention will remove unfinished jobs: {danger}. Start more workers, or run: raftsman topics alter {} \
@@ -76,8 +76,8 @@ pub(super) fn removed_jobs(image: &MetadataImage, key: &Key, stored: &Stored, no
     }
     image.topic(TopicId(key.topic)).filter(|topic| image.has_jobs(&key.group, topic))?;
     let message = format!(
-        "retention or DeleteRecords removed up to {} unfinished jobs, the last {} ago. Raise the topic's retention, \
-         and submit these jobs again",
+        "retention or DeleteRecords removed up to {} unfinished jobs, the last {} ago. Remove the topic's shortened \
+         retention.ms or its retention.bytes, and submit these jobs again",
         stored.removed_count,
         span(ago_ms)
     );

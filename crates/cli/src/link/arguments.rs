@@ -151,7 +151,7 @@ pub struct Create {
     /// Copy client quotas.
     #[arg(long)]
     pub quotas: bool,
-    /// Mirror a source that has an authorizer into a cluster that enforces no ACLs.
+    /// Mirror a source with ACLs or authentication into a cluster that does not protect the records in that way.
     #[arg(long)]
     pub into_open_cluster: bool,
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.

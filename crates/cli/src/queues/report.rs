@@ -56,7 +56,8 @@ pub async fn describe(client: &Client, name: &str, format: Format) -> Result<(),
 fn warn_of_removed(queue: &Value) {
     if let Some(removed @ 1..) = queue["removed"].as_u64() {
         complain!(
-            "WARN retention or DeleteRecords removed up to {} of {}; raise the topic's retention, and submit them again",
+            "WARN retention or DeleteRecords removed up to {} of {}; remove the topic's shortened retention.ms or \
+             its retention.bytes, and submit them again",
             count(removed as usize, "unfinished job"),
             printable(queue["queue"].as_str().unwrap_or_default())
         );

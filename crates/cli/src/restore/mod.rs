@@ -25,9 +25,9 @@ use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{block_on, parse_datetime, read_values};
 use raftsman_cli_support::output::{complain, count, say};
-use raftsman_client::{Client, ConfigResource, ResourceKind};
+use raftsman_client::{Client, ConfigResource, DeleteAclsFilter, ResourceKind};
 use raftsman_config::resolve_placeholders;
-use raftsman_metadata::StaticSettings;
+use raftsman_metadata::{AclFilter, ResourceType, StaticSettings};
 use raftsman_object_storage::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_settings::node;
 use raftsman_types::is_internal_topic;
@@ -143,17 +143,46 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
     arguments.target.resolve()?.connection.run("restore", async |client| {
         let target = target(&client, arguments).await?;
         let backup = Backup::choose(&source, arguments, Some(&target.cluster_id)).await?;
-        if !backup.image.acls.is_empty() && !target.enforces_acls() && !arguments.into_open_cluster {
-            return Err(Failure::Message(format!(
-                "ACLs protect the records of this backup, but the cluster enforces none, so all its clients could read \
-                 them. Start its nodes with {} and without {}, or add --into-open-cluster",
-                node::AUTHORIZER_CLASS_NAME,
-                node::AUTHORIZER_LOG_ONLY
-            )));
+        if !backup.image.acls.is_empty() && !arguments.into_open_cluster {
+            check_protection(&client, &target, arguments).await?;
         }
         say!("Restoring from {backup} into cluster {}.", target.cluster_id);
         restore(&Restore { arguments, backup, client, target, problems: Cell::new(0) }).await
     })
+}
+
+/// Checks that ACLs will protect the restored records.
+async fn check_protection(client: &Client, target: &Target, arguments: &RestoreArguments) -> Result<(), Failure> {
+    let reject = |cause: String, remedy: String| {
+        Err(Failure::Message(format!(
+            "ACLs protect the records of this backup, but {cause}, so all its clients could read them. {remedy}, or add \
+             --into-open-cluster"
+        )))
+    };
+    if !target.enforces_acls() {
+        let (class, log_only) = (node::AUTHORIZER_CLASS_NAME, node::AUTHORIZER_LOG_ONLY);
+        return reject(
+            "the cluster enforces none".into(),
+            format!("Start its nodes with {class} and without {log_only}"),
+        );
+    }
+    let if_no_acl = node::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
+    // The restore of a whole cluster includes the ACLs.
+    let single = arguments.new_name.as_ref().or(arguments.topic.as_ref());
+    let Some(topic) = single.filter(|_| if_no_acl.set_in(&target.settings) == Some(true)) else { return Ok(()) };
+    let of_topic = DeleteAclsFilter {
+        resource_type_filter: ResourceType::Topic.code(),
+        resource_name_filter: Some(topic.clone().into()),
+        pattern_type_filter: AclFilter::MATCH,
+        principal_filter: None,
+        host_filter: None,
+        operation: AclFilter::ANY,
+        permission_type: AclFilter::ANY,
+    };
+    if client.describe_acls(of_topic).await?.is_empty() {
+        return reject(format!("the cluster has {if_no_acl}=true and no ACL for {topic}"), "Add one".into());
+    }
+    Ok(())
 }
 
 async fn restore(restore: &Restore<'_>) -> Result<ExitCode, Failure> {

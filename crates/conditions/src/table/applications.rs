@@ -40,8 +40,8 @@ kinds! {
         alerts: &["RaftsmanJobsAbandoned"],
     }
     DEAD_LETTERS_EXPIRING = Warning "dead-letters-expiring" "Dead letters will expire" {
-        remedy: "Run `raftsman queues redrive` or `raftsman queues purge --dead-letters`, or raise the retention of \
-                 the dead-letter topic",
+        remedy: "Run `raftsman queues redrive` or `raftsman queues purge --dead-letters`, or remove the shortened \
+                 `retention.ms` of the dead-letter topic",
         page: "operating-queues#retention",
     }
     NO_WORKERS = Warning "no-workers" "A queue has due jobs and no worker" {
@@ -57,12 +57,12 @@ kinds! {
     }
     JOBS_EXPIRING = Warning "jobs-expiring" "Retention will remove unfinished jobs" {
         line: Advice,
-        remedy: "Start more workers, or raise the topic's retention",
+        remedy: "Start more workers, or remove the topic's shortened `retention.ms` or its `retention.bytes`",
         page: "operating-queues#retention",
     }
     JOBS_REMOVED = Warning "jobs-removed" "Unfinished jobs were removed" {
         line: Advice,
-        remedy: "Raise the topic's retention, and submit the jobs again",
+        remedy: "Remove the topic's shortened `retention.ms` or its `retention.bytes`, and submit the jobs again",
         page: "operating-queues#retention",
         alerts: &["RaftsmanJobsDeleted"],
     }

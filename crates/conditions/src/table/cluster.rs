@@ -146,9 +146,4 @@ kinds! {
         remedy: "Secure these listeners, or let only the nodes reach them",
         page: "security#ports-to-protect",
     }
-    GROUPS_CLAIM = Warning "groups-claim" "A group's DENY may have no effect" {
-        line: Advice,
-        remedy: "Set `sasl.oauthbearer.groups.claim.name` on all nodes",
-        page: "security/identity-provider",
-    }
 }

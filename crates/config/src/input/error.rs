@@ -37,7 +37,10 @@ pub enum ConfigError {
          another way and remove what is named here"
     )]
     MissingProtection(String),
-    #[error("an unknown key looks like a security setting, which would be ignored: {0}. Correct the key, or remove it")]
+    #[error(
+        "an unknown key looks like a security setting, which would be ignored: {0}. Remove the key, or correct it. \
+         Before a takeover, remove it, because Kafka has ignored it and a correction changes who can connect"
+    )]
     Misspelled(String),
     /// A key that is required because of other settings.
     #[error("{key} is not set: {why}")]

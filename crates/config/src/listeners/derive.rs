@@ -154,14 +154,6 @@ fn configured_listeners(
     let clients = defaults::client_listeners(&bound, &of_clients);
     if bound.port.is_some_and(|port| clients.iter().all(|listener| listener.port != port)) {
         warnings.extend(legacy::ignored(settings, node::PORT, "the listeners use the ports of advertised.listeners"));
-    } else if let Some(port) = bound.port.filter(|port| *port != defaults::CLIENT_PORT)
-        && matches!(of_clients[..], [only] if only.name == "PLAINTEXT")
-    {
-        warnings.push(Warning::Assumed(format!(
-            "listener PLAINTEXT is on port {port}, because port (KAFKA_PORT) is set and listeners is not. Before \
-             0.3.0 it was on {}: if advertised.listeners leads to that port, remove the setting",
-            defaults::CLIENT_PORT
-        )));
     }
     Ok(clients)
 }

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_net::SecurityProtocol;
-use raftsman_net::TlsSettings;
+use raftsman_net::{ClientAuth, SecurityProtocol, TlsSettings};
 use raftsman_settings::{Setting, listener, node};
 
 use super::map::ListenerMap;
 use crate::input::{ConfigError, Settings, Warning};
+use crate::misspellings::requires_client_certificates;
 
 /// The listener names that prefix the settings of the HTTP listeners.
 pub const CONSOLE: &str = "CONSOLE";
@@ -87,6 +87,15 @@ pub(crate) fn check_effect(
         }
     }
     let of = |protocol| listeners.used().filter(move |name| listeners.protocols.of(name) == Some(protocol));
+    let is_lost = |key: &str| settings.as_written(key).is_some_and(|value| requires_client_certificates(key, value));
+    if let Some((key, from)) = settings.keys().find(|(key, _)| is_lost(key)) {
+        for name in of(SecurityProtocol::Ssl) {
+            if tls_settings(settings, listeners, name, &BTreeMap::new())?.client_auth() != ClientAuth::Required {
+                let intended = CLIENT_AUTH.of_listener(name);
+                return Err(ConfigError::Misspelled(format!("{key} ({from}) resembles {intended}")));
+            }
+        }
+    }
     if is_required(CLIENT_AUTH.name()) {
         if of(SecurityProtocol::Ssl).chain(of(SecurityProtocol::SaslSsl)).next().is_none() {
             return reject_ineffective(CLIENT_AUTH.name(), format!("no listener has TLS; choose one and {turn_on}"));

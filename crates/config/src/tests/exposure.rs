@@ -105,7 +105,7 @@ fn legacy_addresses_apply_unless_listeners_override_them() {
         ("host.name=127.0.0.1 port=9093", "PLAINTEXT://127.0.0.1:9093", "PLAINTEXT://127.0.0.1:9093", ""),
         ("host.name=::1 advertised.port=7", "PLAINTEXT://[::1]:9092", "PLAINTEXT://[::1]:7", ""),
         ("host.name=0.0.0.0 port=1 advertised.host.name=a", "PLAINTEXT://:1", "PLAINTEXT://a:1", ""),
-        ("host.name=h port=1 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://h:1", "PLAINTEXT://a:2", "on port 1,"),
+        ("host.name=h port=1 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://h:1", "PLAINTEXT://a:2", ""),
         ("port=9092 advertised.listeners=PLAINTEXT://a:2", "PLAINTEXT://:9092", "PLAINTEXT://a:2", ""),
         ("host.name=h advertised.host.name=0.0.0.0", "PLAINTEXT://h:9092", "PLAINTEXT://h:9092", "is ignored"),
         (

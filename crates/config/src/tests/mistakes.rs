@@ -70,6 +70,31 @@ fn a_misspelled_security_setting_prevents_startup() {
 }
 
 #[test]
+fn a_misspelled_security_setting_prevents_startup_if_the_correct_one_has_another_value() {
+    for file in [
+        "ssl.client.auth=none\nssl.client.auht=required",
+        "authorizer.class.name=\nauthoriser.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "listeners=PLAINTEXT://:9092\nlistener=SASL_SSL://:9092",
+    ] {
+        let error = load(file, &[], &[]).unwrap_err().to_string();
+        assert!(error.contains("resembles") && error.contains("Before a takeover, remove it"), "{error}");
+    }
+}
+
+#[test]
+fn an_unknown_key_that_requires_client_certificates_prevents_startup_if_an_ssl_listener_requires_none() {
+    let error = |file: String| load(&file, &[], &[]).err().map(|error| error.to_string());
+    let tls = "listeners=SSL://:9092\ninter.broker.listener.name=SSL";
+    for line in ["ssl.client.authentication=REQUIRED", "client_tls.ssl.client.auth=required"] {
+        let found = error(format!("{tls}\n{line}")).unwrap();
+        assert!(found.contains("resembles listener.name.ssl.ssl.client.auth"), "{found}");
+        assert_eq!(error(format!("{tls}\n{line}\nssl.client.auth=required")), None);
+        assert_eq!(error(line.to_owned()), None);
+    }
+    assert_eq!(error(format!("{tls}\nconfluent.metadata.server.ssl.client.authentication=REQUIRED")), None);
+}
+
+#[test]
 fn other_unknown_keys_do_not_prevent_startup() {
     for file in [
         "authoriser.class.name=",

@@ -16,7 +16,7 @@ use raftsman_config::SingleSignOn;
 use raftsman_env::random::random;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time};
-use raftsman_http::bearer::{GroupDenials, check_cluster};
+use raftsman_http::bearer::check_cluster;
 use raftsman_http::passwords::credential_of;
 use raftsman_http::response::{Failure, Json};
 use raftsman_metadata::MetadataImage;
@@ -43,7 +43,6 @@ pub(super) struct RelyingParty {
     discovery: Mutex<Option<(Arc<Discovery>, Instant)>>,
     waiting: Semaphore,
     log: AuthenticationLog,
-    group_denials: GroupDenials,
 }
 
 #[derive(Deserialize)]
@@ -96,13 +95,7 @@ impl From<OidcError> for LoginError {
 impl RelyingParty {
     pub fn new(config: SingleSignOn) -> RelyingParty {
         let waiting = Semaphore::new(MAX_WAITING_LOGINS);
-        RelyingParty {
-            config,
-            discovery: Mutex::default(),
-            waiting,
-            log: AuthenticationLog::default(),
-            group_denials: GroupDenials::default(),
-        }
+        RelyingParty { config, discovery: Mutex::default(), waiting, log: AuthenticationLog::default() }
     }
 
     pub fn console_url(&self) -> &str {
@@ -237,7 +230,7 @@ impl RelyingParty {
 
     /// Checks that no group's DENY would be missed. An ACL can be added at any time, so sessions need this check too.
     pub fn check_groups_claim(&self, image: &MetadataImage) -> Result<(), &'static str> {
-        if self.config.rules.groups_claim.is_none() && self.group_denials.exist_in(image) {
+        if self.config.rules.groups_claim.is_none() && image.acls.has_group_denial() {
             return Err("an ACL denies access to a group, but this console ignores the groups of its users: set \
                         sasl.oauthbearer.groups.claim.name on all nodes");
         }

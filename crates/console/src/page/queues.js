@@ -80,7 +80,7 @@ export function queue(page, name) {
     return [
       headline(page, state), stale(page), caveats(state.problems),
       isStalled && h('p.stale', {}, `Stalled: jobs are due, but none has run for ${duration(now() - Number(state.stalled_since))}. Check the workers.`),
-      Boolean(state.removed) && h('p.stale', {}, `Retention or DeleteRecords removed up to ${plural(state.removed, 'unfinished job')}. Raise the topic’s retention, and submit them again.`),
+      Boolean(state.removed) && h('p.stale', {}, `Retention or DeleteRecords removed up to ${plural(state.removed, 'unfinished job')}. Remove the topic’s shortened retention.ms or its retention.bytes, and submit them again.`),
       // The number of held jobs changes all the time, which would move the failed jobs while the user selects them.
       history(), failedJobs.draw(state), heldJobs(state), workers(state), settingsSection(name, state.settings),
     ];

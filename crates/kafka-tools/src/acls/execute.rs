@@ -51,7 +51,10 @@ async fn warn_of_brokers_without_groups(client: &Client) {
     let ids = join_all(client.metadata().brokers.keys().copied().map(lacking)).await;
     let ids = Vec::from_iter(ids.into_iter().flatten());
     if !ids.is_empty() {
-        complain!("Warning: Group: ACLs may match no Kafka client on these brokers: {}. Set {key}", listed(&ids, 10));
+        complain!(
+            "Warning: a group's DENY applies to all OAuth clients, and its ALLOW to none, on these brokers: {}. Set {key}",
+            listed(&ids, 10)
+        );
     }
 }
 

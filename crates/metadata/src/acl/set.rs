@@ -1,8 +1,9 @@
 use core::net::IpAddr;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use raftsman_types::{UserGroups, Uuid};
+use raftsman_types::{Caller, UserGroups, Uuid};
 
 use super::by_name::{NameTree, Rule};
 use super::entry::{Acl, GROUP, Hosts, USER, WILDCARD};
@@ -19,6 +20,11 @@ struct Indexes {
     by_principal: OrdMap<Arc<Acl>, Arc<Rule>>,
     /// One tree per resource type, in the order of [`ResourceType::VALUES`].
     by_name: [NameTree; ResourceType::VALUES.len()],
+    group_denials: usize,
+}
+
+fn denies_group(acl: &Acl) -> bool {
+    acl.permission == Permission::Deny && acl.user_group().is_some()
 }
 
 /// The result of evaluating the ACLs for one user, operation and resource.
@@ -51,6 +57,19 @@ impl Acls {
         self.0.by_principal.contains_key(acl)
     }
 
+    /// Whether any ACL denies access to a group of users.
+    pub fn has_group_denial(&self) -> bool {
+        self.0.group_denials > 0
+    }
+
+    /// Returns the caller without its [unread](UserGroups::UNREAD) groups, if no ACL denies access to a group.
+    pub fn effective_caller<'a>(&self, caller: &'a Caller) -> Cow<'a, Caller> {
+        match caller.groups == UserGroups::UNREAD && !self.has_group_denial() {
+            true => Cow::Owned(Caller { groups: UserGroups::NONE, ..caller.clone() }),
+            false => Cow::Borrowed(caller),
+        }
+    }
+
     /// Iterates over all ACLs in the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Arc<Acl>)> {
         self.0.by_id.iter().map(|(id, acl)| (*id, acl))
@@ -78,12 +97,14 @@ impl Acls {
         indexes.by_name[tree_index(acl.resource_type)].insert(&rule);
         indexes.by_principal.insert(acl.clone(), rule);
         indexes.by_id.insert(id, acl.clone());
+        indexes.group_denials += usize::from(denies_group(acl));
     }
 
     pub(crate) fn remove(&mut self, id: Uuid) {
         let indexes = Arc::make_mut(&mut self.0);
         if let Some(rule) = indexes.by_id.remove(&id).and_then(|acl| indexes.by_principal.remove(&*acl)) {
             indexes.by_name[tree_index(rule.acl.resource_type)].remove(&rule);
+            indexes.group_denials -= usize::from(denies_group(&rule.acl));
         }
     }
 

@@ -29,8 +29,21 @@ impl MetadataImage {
 
     /// Whether the records of a topic are jobs to a share group: it is a queue, or has a dead-letter topic.
     pub fn has_jobs(&self, group: &str, topic: &TopicImage) -> bool {
-        self.is_queue(group, topic)
+        self.has_job_settings(group) || self.delivery_delay_ms(topic).is_some()
+    }
+
+    /// Whether the records of every topic are jobs to a share group, so that retention by age waits for the group.
+    pub fn has_job_settings(&self, group: &str) -> bool {
+        self.has_queue_settings(group)
             || self.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME).is_some_and(|it| !it.is_empty())
+    }
+
+    /// The group's dead-letter topic, if retention by age waits until its records are redriven or purged. Other share
+    /// groups have their own consumers for dead letters.
+    pub fn kept_dead_letter_topic(&self, group: &str) -> Option<&TopicImage> {
+        let name = self.group_setting(group, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)?;
+        let is_kept = self.has_queue_settings(group) || name.strip_prefix("dlq.") == Some(group);
+        self.topic_by_name(&name).filter(|_| is_kept).map(|topic| &**topic)
     }
 
     /// Checks that every broker supports `share.retry.backoff.ms` and `share.delivery.order=key`, if the group's

@@ -42,6 +42,7 @@ fn any_groups() -> impl Strategy<Value = UserGroups> {
     select(vec![
         UserGroups::NONE,
         UserGroups::UNKNOWN,
+        UserGroups::UNREAD,
         UserGroups::new(vec!["an".to_owned(), "ann".to_owned()]),
         UserGroups::new(many.collect()),
     ])
@@ -126,6 +127,9 @@ proptest! {
         let caller = Caller { groups: groups.clone(), address: ADDRESSES[address].parse::<IpAddr>().ok(), ..user("ann") };
         let restored = MetadataImage::from_snapshot(image.version, image.to_records());
         prop_assert_eq!(&restored, &image);
+        let has_denial = image.acls.iter().any(|(_, it)| it.permission == Permission::Deny && it.user_group().is_some());
+        let effective = if groups == UserGroups::UNREAD && !has_denial { &UserGroups::NONE } else { &groups };
+        prop_assert_eq!(&image.acls.effective_caller(&caller).groups, effective);
         for (topic, &operation) in topics.iter().zip(OPERATIONS[..5].iter().cycle()) {
             let expected = model_allows(&acls, &groups, allows_if_no_acl, address, operation, topic);
             for image in [&image, &restored] {

@@ -71,7 +71,7 @@ impl fmt::Debug for SaslSettings {
 #[derive(Default)]
 struct NodeFacts {
     names: NodeNames,
-    has_groups: bool,
+    provider_groups: UserGroups,
 }
 
 /// Verifies credentials for all connections of one listener.
@@ -145,10 +145,10 @@ impl SaslServer {
         Some(self.sessions.add(identity.credential.clone()?, self.credentials()?))
     }
 
-    /// Provides the node's own user names, and whether its console or any of its listeners reads groups from tokens.
-    /// Only the first call has an effect.
-    pub fn use_node_facts(&self, names: NodeNames, has_groups: bool) {
-        self.node.get_or_init(|| NodeFacts { names, has_groups });
+    /// Provides the node's own user names, and the groups of a delegation token's owner who may be a user of the
+    /// identity provider. Only the first call has an effect.
+    pub fn use_node_facts(&self, names: NodeNames, provider_groups: UserGroups) {
+        self.node.get_or_init(|| NodeFacts { names, provider_groups });
     }
 
     pub fn has_groups_claim(&self) -> bool {
@@ -298,11 +298,14 @@ impl SaslServer {
         {
             return ServerStep::BadToken { rejection: BadToken::from(rejection).rejection, is_key_unknown: false };
         }
+        if is_oauth && !self.has_groups_claim() {
+            identity.groups = UserGroups::UNREAD;
+        }
         // A delegation token does not record whether its owner is a user of the provider.
         let has_password =
             |mechanism| self.credentials().is_some_and(|it| it.user(mechanism, &identity.name).is_some());
-        if identity.is_by_token && node.has_groups && !ScramMechanism::ALL.into_iter().any(has_password) {
-            identity.groups = UserGroups::UNKNOWN;
+        if identity.is_by_token && !ScramMechanism::ALL.into_iter().any(has_password) {
+            identity.groups = node.provider_groups.clone();
         }
         ServerStep::Accepted(response, identity)
     }

@@ -33,6 +33,9 @@ pub struct NodeReport {
         ::prost::alloc::string::String,
         ::prost::alloc::string::String,
     >,
+    /// Why deletion is suspended according to a broker's log directories. Empty if it is not.
+    #[prost(string, tag = "14")]
+    pub deletion_suspension: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplicaEpoch {

@@ -47,6 +47,9 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     let last = if stage == Stage::Done { None } else { last_state(config, &security, &directories, &cluster_id)? };
     let mut report =
         Report { stage, position: kafka.position, ..node::report(config, &cluster_id, Direction::ToKafka)? };
+    if owner == Owner::Raftsman && config.roles.broker {
+        report.deletion_suspension = raftsman_broker::stored_suspension(&config.log_dirs, &cluster_id);
+    }
     let mut further = node::other_voters(config, &kafka);
     if let Some(LastState { term, index, voters, .. }) = &last {
         (report.has_raftsman_log, report.position) =

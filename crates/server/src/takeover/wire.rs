@@ -41,6 +41,7 @@ pub(super) fn to_message(report: &Report) -> pb::NodeReport {
         has_authorizer: report.has_authorizer,
         retention_settings: report.retention_settings.clone().into_iter().collect(),
         newer_replicas: newer_replicas.collect(),
+        deletion_suspension: report.deletion_suspension.clone().unwrap_or_default(),
     }
 }
 
@@ -70,6 +71,7 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
         has_authorizer: message.has_authorizer,
         retention_settings: message.retention_settings.into_iter().collect(),
         newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
+        deletion_suspension: Some(message.deletion_suspension).filter(|reason| !reason.is_empty()),
     })
 }
 

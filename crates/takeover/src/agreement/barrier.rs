@@ -176,9 +176,9 @@ impl Barrier {
         let node = report.node_id;
         let Some(kafka) = &self.kafka else {
             // Report this obstacle only while no node has claimed its directories. After that, Raftsman cannot be
-            // started to correct the setting.
+            // started to remove the cause.
             let can_start = self.reports().all(|it| it.stage == Stage::Ready);
-            return report.shortened_retention(&self.image).filter(|_| can_start);
+            return report.endangered_records(&self.image).filter(|_| can_start);
         };
         if !kafka.acls.is_empty() && !report.has_authorizer {
             return Some(no_authorizer(node));

@@ -4,6 +4,7 @@ use raftsman_metadata::{MetadataImage, RetentionConflict, StaticSettings};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
 use crate::findings::MAX_NAMED;
+use crate::kept_records::jobs_kept_by_file;
 use crate::kraft::{KafkaMetadata, Position};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +57,8 @@ pub struct Report {
     pub retention_settings: StaticSettings,
     /// Replicas that are ahead of the node's own copy of Kafka's metadata.
     pub newer_replicas: Vec<ReplicaEpoch>,
+    /// In a rollback, why deletion is suspended according to a broker's log directories.
+    pub deletion_suspension: Option<String>,
 }
 
 impl Report {
@@ -78,10 +81,23 @@ impl Report {
         })
     }
 
-    /// Returns an obstacle if Kafka would delete records that this broker keeps. That can happen because a rollback
-    /// converts a dynamic retention setting to milliseconds, and the converted setting then overrides every less
-    /// specific value.
-    pub(super) fn shortened_retention(&self, image: &MetadataImage) -> Option<String> {
+    /// Returns an obstacle if Kafka would delete records that this broker keeps.
+    pub(super) fn endangered_records(&self, image: &MetadataImage) -> Option<String> {
+        let suspension = self.deletion_suspension.as_ref().map(|reason| {
+            format!(
+                "deletion is suspended on broker {} ({reason}), and Kafka would delete the records that this keeps: \
+                 start Raftsman, remove the cause that `raftsman health` names, and run `raftsman resume-deletion`",
+                self.node_id
+            )
+        });
+        suspension
+            .or_else(|| self.shortened_retention(image))
+            .or_else(|| jobs_kept_by_file(image, self.node_id, &self.retention_settings))
+    }
+
+    /// A rollback converts a dynamic retention setting to milliseconds, and the converted setting then overrides every
+    /// less specific value.
+    fn shortened_retention(&self, image: &MetadataImage) -> Option<String> {
         let conflict = image.retention_conflict(Some(self.node_id), &self.retention_settings);
         conflict.filter(RetentionConflict::finer_applies).map(|conflict| {
             format!(
@@ -106,6 +122,7 @@ impl Report {
             has_authorizer: false,
             retention_settings: StaticSettings::new(),
             newer_replicas: Vec::new(),
+            deletion_suspension: None,
         }
     }
 }

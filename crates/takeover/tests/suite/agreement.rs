@@ -150,3 +150,23 @@ fn a_rollback_stops_if_kafka_would_shorten_the_retention_of_a_broker() {
         assert_eq!(matches!(&decision, Decision::Stop(text) if text.contains("on broker 3")), stops, "{decision:?}");
     }
 }
+
+#[test]
+fn a_rollback_stops_if_one_broker_keeps_records_that_kafka_would_delete() {
+    let shortened = config(2, "orders", "retention.ms", "5");
+    let mut image = imported(&kafka([shortened])).0;
+    let (resource, key) = (ConfigResource::group("orders"), "share.retry.backoff.ms".into());
+    image.replay_record(&MetadataRecord::SetConfig { resource, key, value: Some("1".into()) });
+    for (suspension, in_file, remedy) in
+        [(None, "6", None), (Some("why"), "6", Some("resume-deletion")), (None, "5", Some("retention.ms=-1"))]
+    {
+        let mut reports = all(Stage::Ready).map(|report| Report { direction: Direction::ToKafka, ..report });
+        reports[1].deletion_suspension = suspension.map(Into::into);
+        reports[1].retention_settings.insert("log.retention.ms".into(), in_file.into());
+        let mut barrier = Barrier::new(reports[4].clone(), [1, 5, 6].map(BrokerId).into(), &image, None, None);
+        match (on_report(&mut barrier, reports), remedy) {
+            (Decision::Stop(text), Some(remedy)) => assert!(text.contains(remedy), "{text}"),
+            outcome => assert_eq!(outcome, (Decision::Claim, None)),
+        }
+    }
+}

@@ -321,7 +321,6 @@ fn a_groups_deny_blocks_a_rollback_and_its_allow_is_reported_as_lost() {
 fn a_setting_that_postpones_jobs_blocks_a_rollback_while_it_has_an_effect() {
     for (resource, key, in_use, unused) in [
         (ConfigResource::topic("orders"), "delivery.delay.ms", "0", "-1"),
-        (ConfigResource::group("orders"), "share.retry.backoff.ms", "1", "0"),
         (ConfigResource::group("orders"), "share.delivery.order", "key", "none"),
     ] {
         let findings = |value: &str| {
@@ -332,6 +331,47 @@ fn a_setting_that_postpones_jobs_blocks_a_rollback_while_it_has_an_effect() {
         assert_one(&findings(in_use).obstacles, &format!("Kafka ignores {key} of orders"));
         assert_eq!(findings(unused).rejection(), None, "{key}");
     }
+}
+
+#[test]
+fn records_that_are_kept_beyond_their_retention_stay_under_kafka() {
+    let with = |group: &str, of_group: &str, of_topic: &str| {
+        let (mut image, _) = imported(&kafka([]));
+        for (resource, pairs) in [(ConfigResource::group(group), of_group), (ConfigResource::topic("orders"), of_topic)]
+        {
+            for (key, value) in pairs.split(' ').filter_map(|pair| pair.split_once('=')) {
+                let (resource, value) = (resource.clone(), Some(value.into()));
+                image.replay_record(&MetadataRecord::SetConfig { resource, key: key.into(), value });
+            }
+        }
+        let export = export(&image, ExportOptions { voters: &[], may_upgrade: false, now: WallTime(100) }).unwrap();
+        let mut reader = LogReader::default();
+        reader.read_snapshot(export.position, &export.snapshot[..]).unwrap();
+        let settings = reader.finish().configs.remove(&(2, "orders".into())).into_iter().flatten();
+        (String::from_iter(settings.map(|(key, value)| format!("{key}={value}"))), export.findings)
+    };
+    let (backoff, dead_letters) = ("share.retry.backoff.ms=1", "errors.deadletterqueue.topic.name=orders");
+    for (of_group, of_topic, expected) in [
+        (backoff, "", "retention.ms=-1"),
+        (backoff, "retention.ms=2592000000", "retention.ms=-1"),
+        (backoff, "retention.ms=5", "retention.ms=5"),
+        ("errors.deadletterqueue.topic.name=dlq.orders", "", "retention.ms=-1"),
+        ("share.retry.backoff.ms=0", "", ""),
+        ("", "restore.timestamp.ms=1", "retention.ms=-1"),
+        ("", "restore.timestamp.ms=1 retention.ms=99", "retention.ms=-1"),
+        ("", "restore.timestamp.ms=1 retention.ms=98", "retention.ms=98"),
+    ] {
+        let (settings, findings) = with("orders", of_group, of_topic);
+        assert_eq!((&*settings, findings.rejection()), (expected, None), "{of_group} {of_topic}");
+        let is_reported = findings.losses.iter().any(|it| it.contains("retention.ms=-1 is written to orders"));
+        assert_eq!(is_reported, expected.ends_with("-1"), "{findings:?}");
+    }
+    let (settings, findings) = with("workers", &format!("{backoff} {dead_letters}"), "");
+    assert_eq!(settings, "retention.ms=-1");
+    assert_one(&findings.obstacles, "unfinished jobs of the groups workers");
+    let (settings, findings) = with("workers", dead_letters, "");
+    assert_eq!((&*settings, findings.rejection()), ("", None));
+    assert!(findings.losses.iter().any(|it| it.contains("does not wait for the groups workers")), "{findings:?}");
 }
 
 #[test]

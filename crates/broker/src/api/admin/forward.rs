@@ -107,6 +107,7 @@ pub(crate) async fn ask<R: Forwarded>(
     timeout: Duration,
 ) -> Result<Result<R::Response, Outcome>, CloseReason> {
     let deadline = Instant::now() + timeout;
+    let caller = &*state.metadata().load().acls.effective_caller(caller);
     let needs_authorizer = match needs_authorizer(&state.config().authorizer, &state.metadata().load(), caller) {
         Ok(is_needed) => is_needed,
         Err(rejection) => return Ok(Err(rejection)),

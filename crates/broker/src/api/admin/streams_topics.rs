@@ -26,12 +26,13 @@ pub(crate) fn creator(
     metadata: MetadataCache,
 ) -> Arc<TopicCreator> {
     Arc::new(move |asked: TopicsToCreate| {
-        let needs_authorizer = needs_authorizer(&authorizer, &metadata.load(), &asked.creator);
+        let creator = metadata.load().acls.effective_caller(&asked.creator).into_owned();
+        let needs_authorizer = needs_authorizer(&authorizer, &metadata.load(), &creator);
         let controller = controller.clone();
         async move {
             let group = asked.group_id.clone();
             let failure = match needs_authorizer {
-                Ok(needs_authorizer) => create(&controller, &asked.creator, asked.topics, needs_authorizer).await,
+                Ok(needs_authorizer) => create(&controller, &creator, asked.topics, needs_authorizer).await,
                 Err(rejection) => Some(reason(rejection)),
             };
             if let Some(why) = &failure {

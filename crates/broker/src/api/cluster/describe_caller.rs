@@ -13,7 +13,7 @@ pub async fn handle(
     Ok(DescribeCallerResponse {
         principal: ctx.caller.principal.to_string().into(),
         groups: ctx.caller.groups.names().iter().map(|name| Str::copy_from(name)).collect(),
-        has_unknown_groups: ctx.caller.groups.is_unknown(),
+        has_unknown_groups: ctx.state.metadata.load().acls.effective_caller(&ctx.caller).groups.is_unknown(),
         ..Default::default()
     })
 }

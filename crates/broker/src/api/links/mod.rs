@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use raftsman_coordinator::groups::Groups;
 use raftsman_env::runtime::BoxFuture;
-use raftsman_link::{ClusterError, CredentialSettings, LinkHost, LinkService, LocalCluster};
+use raftsman_link::{ClusterError, CredentialSettings, LinkHost, LinkService, LocalCluster, Protection};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse};
 use raftsman_protocol::messages::commit_link_offsets::{CommitLinkOffsetsRequest, CommitLinkOffsetsResponse};
@@ -48,7 +48,11 @@ pub(crate) fn link_service(
             key: node::LINK_CREDENTIALS_KEY.set_in(&config.raw),
             old_key: node::LINK_CREDENTIALS_OLD_KEY.set_in(&config.raw),
         },
-        enforces_acls: config.authorizer.is_enforcing(),
+        protection: Protection {
+            requires_authentication: config.listeners.iter().any(|it| it.security.requires_authentication()),
+            enforces_acls: config.authorizer.is_enforcing(),
+            allows_if_no_acl: config.authorizer.settings().is_some_and(|it| it.allows_if_no_acl),
+        },
         images: metadata.subscribe(),
         replicas: replicas.clone(),
         cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),

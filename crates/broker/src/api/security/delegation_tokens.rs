@@ -55,7 +55,8 @@ pub async fn expire(
 
 async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16) -> Result<R::Response, CloseReason> {
     // A delegation token would outlive its owner's membership in the groups.
-    let loses_groups = R::KEY == ApiKey::CreateDelegationToken && !ctx.caller.groups.is_none();
+    let loses_groups = R::KEY == ApiKey::CreateDelegationToken
+        && !ctx.state.metadata().load().acls.effective_caller(&ctx.caller).groups.is_none();
     if requester(ctx).is_some() && !loses_groups {
         return forward(ctx, request, version).await;
     }
