@@ -143,6 +143,23 @@ fn groups_and_queues_get_their_offsets_back() {
     assert_eq!(Vec::from_iter(shared().into_iter().map(|(at, offset)| (at, offset.start))), [(at("old"), Some(60))]);
 }
 
+#[test]
+fn a_group_can_be_deleted_after_its_only_topic() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    let tools = cluster.tools();
+    tools.create_topic("orders", 1, 1);
+    let offsets = BTreeMap::from([(TopicPartition { topic: "orders".into(), partition: 0 }, 0)]);
+    tools.ask(async |client| client.alter_offsets("readers", &offsets).await).expect("the offset is stored");
+    let committed = || tools.ask(async |client| client.committed_offsets("readers").await).expect("the offsets");
+    delete(&mut cluster, "orders", &[1]);
+    assert!(committed().is_empty());
+    tools.run("groups", &["delete", "readers"]).expect("the group is deleted");
+    let repeated = tools.run("groups", &["delete", "readers"]).expect_err("the group is gone");
+    assert!(repeated.contains("there is no group readers"), "{repeated}");
+    tools.create_topic("orders", 1, 1);
+    assert!(committed().is_empty());
+}
+
 /// Writes one record in a transaction, and calls `meanwhile` before the transaction ends.
 fn transact(tools: &Tools, id: &str, topic: &str, commits: bool, meanwhile: impl FnOnce() + Send) {
     let ended = tools.ask(async |client| {

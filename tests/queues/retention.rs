@@ -44,7 +44,7 @@ fn jobs_and_dead_letters_expire_only_after_they_are_handled() {
     let_retention_run(&side);
     wait_for_numbers(&side, json!({ "unfinished": 2, "removed": 0 }));
     assert_eq!([log_start(&side, "jobs"), log_start(&side, "dlq.jobs")], [0, 0]);
-    assert!(!side.wait_for_output("health", "OK").contains("retention"));
+    assert!(!side.wait_for_output("health", "OK").contains("retention will"));
 
     work(&side, 2, "");
     wait_until_expired(&side, "jobs");

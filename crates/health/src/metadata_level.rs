@@ -15,7 +15,8 @@ const FEATURES: [&str; 7] = [
     "maintenance, demotion for other causes than slowness, checks of the connections between brokers, stored limits \
      of stopped nodes",
     "groups from an identity provider",
-    "min.insync.replicas from the nodes' settings, and its default of 2, committed offsets after an undelete",
+    "min.insync.replicas from the nodes' settings, and its default of 2, committed offsets after a topic is \
+     undeleted or recreated, retention of restored records",
 ];
 
 pub async fn ask(server: &Client, deadline: Instant, connection_flags: &str) -> Option<Condition> {

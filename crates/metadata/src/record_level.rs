@@ -14,6 +14,7 @@
 //! | 6 | no records, but the groups of users in requests between nodes |
 //! | 7 | `NodeLimits::min_insync_replicas`, and the default minimum ISR of 2 |
 //! | 7 | the offsets of deleted topics in `__consumer_offsets` |
+//! | 7 | the topic setting `restore.timestamp.ms` |
 //!
 //! An older node stops at an unknown record and silently drops an unknown field. So every new record or field needs a
 //! new level, in `features::SUPPORTED` and here. The match patterns below are exhaustive, so that a new record or field

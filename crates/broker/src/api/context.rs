@@ -65,6 +65,7 @@ impl Context {
             client_host: Str::from(format!("/{}", self.peer.address.ip())),
             connected_at: (self.caller.principal != Principal::Node).then(|| CLOCK.time_of(self.peer.connected_at)),
             is_retried: true,
+            keeps_positions: self.connection.software.get().is_some_and(|software| &*software.name == "kafka-python"),
         }
     }
 

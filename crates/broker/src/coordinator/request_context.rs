@@ -22,6 +22,8 @@ pub struct RequestContext {
     /// Whether the client retries the request if its connection is closed. If not, the request is not treated as late
     /// merely because its connection is older than the shard.
     pub is_retried: bool,
+    /// See [`Origin::keeps_positions`].
+    pub keeps_positions: bool,
 }
 
 impl RequestContext {
@@ -34,6 +36,7 @@ impl RequestContext {
             client_host: Str::default(),
             connected_at: None,
             is_retried: true,
+            keeps_positions: false,
         }
     }
 
@@ -46,6 +49,7 @@ impl RequestContext {
             version: self.version,
             client_id: self.client_id.clone(),
             client_host: self.client_host.clone(),
+            keeps_positions: self.keeps_positions,
             connection: self.connected_at.map(connection),
         }
     }

@@ -152,6 +152,9 @@ impl ShareService {
         let mut first = Offset::MAX;
         for reader in readers {
             first = first.min(self.first_unfinished(&image, at, reader).await?);
+            if first == 0 {
+                break;
+            }
         }
         Ok(first)
     }

@@ -124,22 +124,34 @@ async fn perform(client: &Client, action: &Action, servers: &str, format: Format
             format.done("Altered", "group", name);
             Ok(())
         }
-        Action::Delete { groups, yes } => {
-            for name in groups {
-                let group = existing(client, name).await?;
-                check_inactive(&group)?;
-                if let Some(queue) = group.redriven_queue() {
-                    complain!("WARN {name} records the redriven jobs of {queue}; a later redrive may repeat them");
-                }
-            }
-            confirm(*yes, &format!("Delete {} with all offsets from {servers}", groups.join(", ")))?;
-            for name in groups {
-                client.delete_group(name).await?;
-                format.done("Deleted", "group", name);
-            }
-            Ok(())
-        }
+        Action::Delete { groups, yes } => delete(client, groups, *yes, servers, format).await,
     }
+}
+
+async fn delete(client: &Client, names: &[String], yes: bool, servers: &str, format: Format) -> Result<(), Failure> {
+    // A group that has offsets only in deleted topics is not found, and only its deletion shows that it exists. Such
+    // names go first, so that no visible group is deleted if one is misspelled.
+    let (mut unknown, mut known) = (Vec::new(), Vec::new());
+    for name in names {
+        let Some(group) = find(client, name).await? else {
+            unknown.push(name);
+            continue;
+        };
+        check_inactive(&group)?;
+        if let Some(queue) = group.redriven_queue() {
+            complain!("WARN {name} records the redriven jobs of {queue}; a later redrive may repeat them");
+        }
+        known.push(name);
+    }
+    confirm(yes, &format!("Delete {} with all offsets from {servers}", names.join(", ")))?;
+    for name in unknown.into_iter().chain(known) {
+        match client.delete_group(name).await {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => return no_such_group(client, name).await,
+            deleted => deleted?,
+        }
+        format.done("Deleted", "group", name);
+    }
+    Ok(())
 }
 
 async fn delete_offsets(client: &Client, group: &Group, topics: &[String]) -> Result<(), Failure> {
@@ -158,9 +170,13 @@ async fn delete_offsets(client: &Client, group: &Group, topics: &[String]) -> Re
 }
 
 pub async fn existing(client: &Client, name: &str) -> Result<Group, Failure> {
-    if let Some(group) = find(client, name).await? {
-        return Ok(group);
+    match find(client, name).await? {
+        Some(group) => Ok(group),
+        None => no_such_group(client, name).await,
     }
+}
+
+async fn no_such_group<T>(client: &Client, name: &str) -> Result<T, Failure> {
     let all = client.list_groups(&[], &[]).await?;
     let meant = similar(name, all.iter().map(|group| group.group_id.as_str()));
     let remedy = meant.map_or("see `raftsman groups list`".to_owned(), |meant| format!("did you mean {meant}?"));

@@ -142,7 +142,7 @@ async fn free_id(restore: &Restore<'_>, plan: &Plan) -> Result<TopicId, Failure>
             Ok(()) => return Ok(id),
             Err(error) if error.to_string().contains(topic::RESTORE_TIMESTAMP_MS.name()) => {
                 return Err(Failure::Message(format!(
-                    "{error}. Upgrade the cluster, or add --config retention.ms=-1 to keep the restored records"
+                    "{error}. To restore before the upgrade is finalized, add --config retention.ms=-1"
                 )));
             }
             // An ID that is in use has no error code of its own. If the error has another cause, every ID is rejected.

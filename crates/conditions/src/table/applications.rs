@@ -44,6 +44,10 @@ kinds! {
                  `retention.ms` of the dead-letter topic",
         page: "operating-queues#retention",
     }
+    DEAD_LETTERS_OVERDUE = Warning "dead-letters-overdue" "Dead letters keep expired records" {
+        remedy: "Run `raftsman queues redrive` or `raftsman queues purge --dead-letters` for each of these queues",
+        page: "operating-queues#retention",
+    }
     NO_WORKERS = Warning "no-workers" "A queue has due jobs and no worker" {
         remedy: "Start the workers. If the queue is retired, delete it",
         page: "operating-queues#stalled-queues",

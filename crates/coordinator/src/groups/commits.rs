@@ -9,8 +9,7 @@
 //! and without a stored offset, `auto.offset.reset=latest` would skip the remaining records when the partition is
 //! reassigned. In a transaction, an outdated offset is rejected, so that the transaction is aborted.
 //!
-//! Commits to classic groups are not checked for outdated offsets. Their members keep their partitions and reset their
-//! positions themselves, so the coordinator cannot distinguish a valid offset from an outdated one.
+//! In a classic group, all commits for a recreated topic are outdated until the next generation.
 
 use raftsman_protocol::messages::offset_commit::{OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse};
 use raftsman_types::ErrorCode;

@@ -266,8 +266,9 @@ impl Groups {
     fn delete(&mut self, ctx: &mut EventContext<'_>, origin: &Origin, group_id: &Str) {
         let stored = ctx.state.group(group_id);
         let group = self.classic.get_mut(group_id);
+        let has_hidden_offsets = ctx.state.hidden_offsets().of(group_id).next().is_some();
         let response = match group {
-            None if !has_stored_records(ctx.stored, group_id) => ErrorCode::GroupIdNotFound,
+            None if !has_stored_records(ctx.stored, group_id) && !has_hidden_offsets => ErrorCode::GroupIdNotFound,
             Some(group) if group.is_in_use() => ErrorCode::NonEmptyGroup,
             None if consumer_group(ctx.state, group_id).is_some_and(|group| !group.is_empty()) => {
                 ErrorCode::NonEmptyGroup

@@ -189,6 +189,8 @@ pub struct Origin {
     pub client_id: Str,
     /// The client's address in Kafka's format, such as `/127.0.0.1`.
     pub client_host: Str,
+    /// Whether the client keeps its position in a partition that a rebalance assigns to it again, with any assignor.
+    pub keeps_positions: bool,
     /// `None` for the broker's own requests.
     pub connection: Option<Connection>,
 }

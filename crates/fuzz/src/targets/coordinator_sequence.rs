@@ -120,8 +120,14 @@ impl DrivenShard {
         let id = RequestId(self.next_request);
         self.next_request += 1;
         self.open.insert(id);
-        let origin =
-            Origin { request: id, version, client_id: "c".into(), client_host: "/127.0.0.1".into(), connection: None };
+        let origin = Origin {
+            request: id,
+            version,
+            client_id: "c".into(),
+            client_host: "/127.0.0.1".into(),
+            keeps_positions: false,
+            connection: None,
+        };
         self.step(Event::Request(&origin, request));
     }
 

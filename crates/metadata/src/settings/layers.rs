@@ -197,6 +197,13 @@ impl MetadataImage {
                  --bootstrap-server HOST:PORT upgrade --feature {RAFTSMAN_METADATA_VERSION}=1"
             )));
         }
+        if topic::RESTORE_TIMESTAMP_MS.set_in(settings).is_some() && self.feature_level(RAFTSMAN_METADATA_VERSION) < 7 {
+            return Err(InvalidConfig::Conflict(format!(
+                "Brokers of earlier releases ignore {}. Upgrade all nodes, then run: kafka-features \
+                 --bootstrap-server HOST:PORT upgrade --feature {RAFTSMAN_METADATA_VERSION}=7",
+                topic::RESTORE_TIMESTAMP_MS
+            )));
+        }
         TopicConfig::check_together(|key| self.own_or_inherited(settings, key, None, file))
     }
 

@@ -209,6 +209,19 @@ fn validation_of_schemas_needs_the_level_that_keeps_earlier_releases_out() {
 }
 
 #[test]
+fn the_time_of_a_restore_needs_the_level_that_rules_out_a_rollback() {
+    let settings = Settings::from([("restore.timestamp.ms".into(), "1".into())]);
+    let checked = |level| {
+        let mut image = MetadataImage::default();
+        image.features.insert("raftsman.metadata.version".into(), level);
+        image.check_topic_settings("t", &settings, &StaticSettings::new()).map_err(|error| error.to_string())
+    };
+    let error = checked(6).unwrap_err();
+    assert!(error.contains("restore.timestamp.ms") && error.ends_with("raftsman.metadata.version=7"), "{error}");
+    assert_eq!(checked(7), Ok(()));
+}
+
+#[test]
 fn a_stored_default_retention_of_zero_is_unlimited() {
     for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
         let mut image = MetadataImage::default();

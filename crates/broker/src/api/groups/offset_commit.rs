@@ -45,7 +45,11 @@ pub async fn handle(
     };
     let client_id = ctx.caller.client_id.as_deref().unwrap_or_default();
     let reset = is_reset(&request, client_id, software).then(|| request.group_id.clone());
-    let reply = commit(ctx, request, names_ids, store).await?;
+    let is_member = !request.member_id.is_empty();
+    let mut reply = commit(ctx, request, names_ids, store).await?;
+    if is_member && !names_ids {
+        acknowledge_deleted_partitions(&ctx.state.metadata.load(), &mut reply);
+    }
     if let Some(group) = reset {
         for topic in reply.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.error_code == 0)) {
             ctx.audit(|| format!("reset offsets of group {group} for topic {}", topic.name));
@@ -57,6 +61,22 @@ pub async fn handle(
         Box::pin(faults.hold_response(&[Target::Named(&group)])).await?;
     }
     Ok(reply)
+}
+
+/// Reports success for the partitions that a recreated topic no longer has. Before it rejoins its group, Java's
+/// consumer would retry such a commit until the rebalance times out.
+fn acknowledge_deleted_partitions(image: &MetadataImage, reply: &mut OffsetCommitResponse) {
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    for OffsetCommitResponseTopic { name, partitions, .. } in &mut reply.topics {
+        let mut failed = partitions.iter_mut().filter(|partition| partition.error_code == unknown).peekable();
+        let Some(topic) = failed.peek().and_then(|_| image.topic_by_name(name)) else { continue };
+        let deleted = image.deleted_topics.values().filter(|deleted| deleted.topic.name == topic.name);
+        let old_count = deleted.map(|deleted| deleted.topic.partitions.len()).max().unwrap_or(0);
+        let missing = topic.partitions.len()..old_count;
+        for partition in failed.filter(|it| usize::try_from(it.partition_index).is_ok_and(|it| missing.contains(&it))) {
+            partition.error_code = ErrorCode::None.code();
+        }
+    }
 }
 
 /// Whether the commit is an administrator's offset reset. A reset looks like a commit by a consumer that assigns its
@@ -167,6 +187,9 @@ fn merge(
 
 #[cfg(test)]
 mod tests {
+    use raftsman_metadata::{MetadataRecord, PartitionImage};
+    use raftsman_types::{Uuid, WallTime};
+
     use super::*;
 
     fn topic(errors: &[ErrorCode]) -> OffsetCommitResponseTopic {
@@ -188,6 +211,33 @@ mod tests {
         assert!(is_reset(&standalone, "admin", "") && is_reset(&standalone, "adminclient-1", "java"));
         assert!(!is_reset(&standalone, "admin", "librdkafka"));
         assert!(!is_reset(&member, "admin", "") && !is_reset(&member, "adminclient-1", "java"));
+    }
+
+    #[test]
+    fn only_the_partitions_that_a_recreated_topic_lacks_are_acknowledged() {
+        use ErrorCode::{None, TopicAuthorizationFailed as Denied, UnknownTopicOrPartition as Unknown};
+        let mut image = MetadataImage::default();
+        let create = |image: &mut MetadataImage, topic_id, count| {
+            image.replay_record(&MetadataRecord::CreateTopic { name: "t".into(), topic_id });
+            for partition in 0..count {
+                let state = PartitionImage::default().into();
+                image.replay_record(&MetadataRecord::CreatePartition { topic_id, partition, state });
+            }
+        };
+        let check = |image: &MetadataImage, expected: &[ErrorCode]| {
+            let named = |errors| OffsetCommitResponseTopic { name: "t".into(), ..topic(errors) };
+            let topics = vec![named(&[Unknown, Unknown, Denied, Unknown])];
+            let mut reply = OffsetCommitResponse { topics, ..Default::default() };
+            acknowledge_deleted_partitions(image, &mut reply);
+            assert_eq!(reply.topics, [named(expected)]);
+        };
+        let topic_id = TopicId(Uuid([1; 16]));
+        create(&mut image, topic_id, 3);
+        image.replay_record(&MetadataRecord::KeepTopic { topic_id, deleted_at: WallTime(0), expires_at: WallTime(1) });
+        image.replay_record(&MetadataRecord::DeleteTopic { topic_id });
+        check(&image, &[Unknown, Unknown, Denied, Unknown]);
+        create(&mut image, TopicId(Uuid([2; 16])), 1);
+        check(&image, &[Unknown, None, Denied, Unknown]);
     }
 
     #[test]

@@ -66,6 +66,11 @@ impl Group {
             return Ok(());
         }
         self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(reject)?;
+        if self.needs_empty_assignment(origin, &request.member_id) {
+            self.await_join(ctx, origin, request);
+            self.answer_join_early(ctx, &request.member_id, self.interim_generation());
+            return Ok(());
+        }
         if request.protocols.iter().any(|protocol| self.owns_outdated(&protocol.metadata)) {
             self.await_join(ctx, origin, request);
             self.remove_owner(ctx, &request.member_id);
@@ -153,7 +158,7 @@ impl Group {
 
     fn add_member(&mut self, ctx: &mut EventContext<'_>, id: Str, origin: &Origin, request: &JoinGroupRequest) {
         let mut member = Member::joining(id.clone(), origin, request, ctx.now.monotonic);
-        member.awaiting_join = Some(AwaitingJoin { request: origin.request, version: origin.version });
+        member.awaiting_join = Some(AwaitingJoin::first(origin));
         if self.members.is_empty() {
             self.protocol_type = Some(request.protocol_type.detached());
         }
@@ -202,7 +207,7 @@ impl Group {
         let Some(mut member) = self.take_member(&request.member_id) else { return };
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
-        let awaiting = AwaitingJoin { request: origin.request, version: origin.version };
+        let awaiting = AwaitingJoin { has_positions: member.has_positions(origin), ..AwaitingJoin::first(origin) };
         if let Some(earlier) = member.awaiting_join.replace(awaiting) {
             // The member has rejoined on another connection. The earlier request gets a retriable error.
             self.joined -= 1;

@@ -26,6 +26,8 @@ pub(super) struct Member {
     /// Whether the member's first join is incomplete. Unlike other members, a new member can expire while it waits for
     /// its JoinGroup response.
     pub is_new: bool,
+    /// Whether the member has received an empty assignment in this join phase, so that it dropped its positions.
+    pub is_emptied: bool,
     pub session_ends: MonotonicTime,
     /// When the session timer fires, which may be before `session_ends`. A heartbeat only advances `session_ends`, and
     /// the timer is rescheduled when it fires.
@@ -37,6 +39,15 @@ pub(super) struct Member {
 pub(super) struct AwaitingJoin {
     pub request: RequestId,
     pub version: i16,
+    /// Whether the client has positions that it keeps if it gets the same partitions again.
+    pub has_positions: bool,
+}
+
+impl AwaitingJoin {
+    /// The JoinGroup of a client that has no partitions.
+    pub fn first(origin: &Origin) -> AwaitingJoin {
+        AwaitingJoin { request: origin.request, version: origin.version, has_positions: false }
+    }
 }
 
 impl Member {
@@ -58,12 +69,18 @@ impl Member {
             awaiting_sync: None,
             owes_sync: false,
             is_new: true,
+            is_emptied: false,
             session_ends: now,
             session_timer: None,
         };
         member.take_timeouts(request);
         member.protocols = owned_protocols(&request.protocols);
         member
+    }
+
+    /// Whether the member, which rejoins from `origin`, would keep the positions of its last assignment.
+    pub fn has_positions(&self, origin: &Origin) -> bool {
+        origin.keeps_positions && !self.is_new && !self.is_emptied
     }
 
     pub fn take_timeouts(&mut self, request: &JoinGroupRequest) {

@@ -168,6 +168,7 @@ impl Group {
         for id in ids {
             let Some(member) = self.members.get_mut(&id) else { continue };
             member.is_new = false;
+            member.is_emptied = false;
             member.owes_sync = true;
             if let Some(awaiting) = member.awaiting_join.take() {
                 self.touch(ctx, &id);

@@ -56,7 +56,7 @@ impl Group {
 
     fn await_handed_over(&mut self, origin: &Origin, member_id: &Str) {
         let Some(member) = self.members.get_mut(member_id) else { return };
-        member.awaiting_join = Some(AwaitingJoin { request: origin.request, version: origin.version });
+        member.awaiting_join = Some(AwaitingJoin::first(origin));
         self.joined += 1;
     }
 

@@ -118,6 +118,7 @@ fn restore_member(stored: &MemberMetadata, protocol: Option<&Str>, ctx: &EventCo
         awaiting_sync: None,
         owes_sync: false,
         is_new: false,
+        is_emptied: false,
         session_ends: ctx.now.monotonic,
         session_timer: None,
     }

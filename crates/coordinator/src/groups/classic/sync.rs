@@ -21,6 +21,10 @@ impl Group {
         request: &SyncGroupRequest,
         image: &MetadataImage,
     ) {
+        if request.generation_id == self.interim_generation() && self.needs_empty_assignment(origin, &request.member_id)
+        {
+            return self.assign_nothing(ctx, origin, &request.member_id, image);
+        }
         match self.check_sync(origin.version, request) {
             Err(error) => ctx.reply(origin.request, Reply::SyncGroup(rejected_sync(error))),
             Ok(()) => self.await_sync(ctx, origin, request, image),

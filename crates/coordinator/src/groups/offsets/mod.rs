@@ -10,7 +10,7 @@ pub(crate) use commit::{Keep, decide_commit, rejected_commit};
 pub(crate) use delete::{decide_delete_group, decide_delete_offsets, decide_delete_topics, rejected_delete};
 pub(crate) use expire::{Retention, decide_expiry};
 pub(crate) use fetch::{fetch, fetch_stable, rejected_fetch};
-pub(crate) use topics::{ChangedTopics, KnownTopic, decide_topic_changes};
+pub(crate) use topics::{ChangedTopics, KnownTopic, began_empty, decide_topic_changes};
 
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;

@@ -206,7 +206,7 @@ impl<'a> Draft<'a> {
 
 /// Whether all records of a topic are newer than the topic. An undelete, a restore and a cluster link bring older
 /// records, and also the groups' offsets.
-fn began_empty(image: &MetadataImage, topic: &TopicImage) -> bool {
+pub(crate) fn began_empty(image: &MetadataImage, topic: &TopicImage) -> bool {
     let is_restored = image.remote_logs_of(topic.id).any(|(_, log)| log.usage != RemoteLogUse::Backup);
     !is_restored && !image.undeleted.contains_key(&topic.id) && !image.mirrors.contains_key(&topic.id)
 }

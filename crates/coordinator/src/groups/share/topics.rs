@@ -3,7 +3,7 @@
 //! `share.auto.offset.reset` applies only to partitions that exist when the group subscribes. A partition that is
 //! created later has only records that are newer than the subscription, so the group reads it from its first offset
 //! (KAFKA-20742). This covers partitions added to an existing topic, and topics that are created or recreated while a
-//! member subscribes to their name.
+//! member subscribes to their name. It also covers a recreated topic whose predecessor the group has read.
 //!
 //! A new partition is *initializing* until the share coordinator has stored its start offset. An initializing partition
 //! is not assigned, because the partition leader would apply `share.auto.offset.reset` to it.
@@ -20,6 +20,7 @@ use raftsman_types::{TopicId, Uuid};
 
 use super::heartbeat::Draft;
 use super::share_group;
+use crate::groups::offsets::began_empty;
 use crate::groups::state::share::{ShareChange, ShareGroup};
 use crate::groups::{Call, EventContext, Groups, ShareTopicsChange, Subject};
 
@@ -51,11 +52,16 @@ impl Draft<'_> {
     }
 
     /// Adds the topics that a member has just subscribed to, if they exist, to the group's topic list. Where the group
-    /// starts to read them is decided by `share.auto.offset.reset`.
+    /// starts to read them is decided by `share.auto.offset.reset`, unless they replace deleted topics of the group.
     pub fn note_subscribed_topics(&mut self, names: &[Str]) {
         let image = self.image;
         let existing = names.iter().filter_map(|name| image.topic_by_name(name)).map(|topic| &**topic);
-        self.note(existing, StartPosition::AsConfigured, &[]);
+        let deleted = self.group.stored_topics().filter_map(|(id, ..)| image.deleted_topics.get(&TopicId(id)));
+        let replaced = BTreeSet::from_iter(deleted.map(|deleted| &*deleted.topic.name));
+        let (recreated, others): (Vec<_>, Vec<_>) =
+            existing.partition(|topic| replaced.contains(&*topic.name) && began_empty(image, topic));
+        self.note(recreated.into_iter(), StartPosition::FirstOffset, &[]);
+        self.note(others.into_iter(), StartPosition::AsConfigured, &[]);
     }
 
     /// Records the added partitions of topics that the group already reads.

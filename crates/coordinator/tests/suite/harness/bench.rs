@@ -121,7 +121,9 @@ impl<M: Machine> Bench<M> {
         let opened_at = MonotonicTime::from_millis(self.connected_ms.unwrap_or(self.loaded_ms));
         let connection = Some(Connection { opened_at, predates_load: opened_at.as_millis() < self.loaded_ms });
         let client_host = "/127.0.0.1".into();
-        let origin = Origin { request: id, version, client_id: client_id.into(), client_host, connection };
+        let keeps_positions = client_id == "py";
+        let origin =
+            Origin { request: id, version, client_id: client_id.into(), client_host, keeps_positions, connection };
         if let Some(demand) = self.shard.demand(&origin, request).filter(|demand| !self.budgets.admits(demand)) {
             return (id, vec![Seen::Responded(id, RequestOutcome::Rejected(demand.error))]);
         }

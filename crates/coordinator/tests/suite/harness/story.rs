@@ -37,7 +37,11 @@ pub fn play<M: Scripted>(script: &str) -> String {
             Some((version, request)) => {
                 requests += 1;
                 out += &format!("{command}  # {requests}\n");
-                let client = if parsed.text("client").is_some() { "other" } else { "c" };
+                let client = match parsed.text("client").as_deref() {
+                    Some("py") => "py",
+                    Some(_) => "other",
+                    None => "c",
+                };
                 bench.connected_ms = parsed.text("connected").map(|ms| ms.parse().expect("milliseconds"));
                 bench.ask(parsed.number("v", version), client, &request).1
             }

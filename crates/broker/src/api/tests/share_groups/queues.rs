@@ -224,6 +224,20 @@ async fn old_dead_letters_are_a_warning_while_their_retention_is_near() {
 }
 
 #[tokio::test]
+async fn dead_letters_that_keep_expired_records_are_a_warning() {
+    let mut sole = leader_with(BACKOFF, "1").await;
+    sole.set_of(ConfigResource::group(GROUP), &[(DEAD_LETTERS, "orders")]);
+    sole.broker.state.replicas.delete_records(AT, 3).unwrap();
+    schedule(&sole, &[-9 * 24 * 60, -10]).await;
+    for (days, expected) in [(10, &[][..]), (8, &["dead-letters-overdue"])] {
+        sole.set(&[("retention.ms", &(days * 86_400_000_i64).to_string())]);
+        let state = &sole.broker.state;
+        state.share.measure_old_dead_letters(state.config.node_id, &state.config.raw).await;
+        assert_eq!(kinds(&state.share.expiring_dead_letters(Instant::now() + Duration::from_secs(60))), expected);
+    }
+}
+
+#[tokio::test]
 async fn deleted_jobs_are_counted_without_members_and_stay_counted_when_the_delay_is_removed() {
     let mut sole = leader().await;
     let share = sole.broker.state.share.clone();
