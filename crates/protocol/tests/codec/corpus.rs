@@ -44,7 +44,8 @@ fn what_kafka_wrote_comes_back_byte_for_byte() {
     }
     let missing: Vec<String> = crate::registry::ENTRIES
         .iter()
-        // The corpus comes from Kafka, which lacks these APIs.
+        // The corpus comes from Kafka, which lacks this record and these APIs.
+        .filter(|entry| entry.name != "HiddenOffsetKey")
         .filter(|entry| {
             !raftsman_protocol::ApiKey::ALL.iter().any(|key| key.is_extension() && entry.name.starts_with(key.name()))
         })
