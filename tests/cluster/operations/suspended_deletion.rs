@@ -242,7 +242,9 @@ fn a_leap_of_a_single_node_deletes_nothing_until_it_is_confirmed() {
     leap(&cluster);
     cluster.clocks[0].shift(0);
     leap(&cluster);
-    cluster.node(1).restart();
+    // A kill could come before the suspension is stored.
+    cluster.node(1).stop(WAIT_TIMEOUT);
+    cluster.node(1).start();
     wait_for_health(&cluster.nodes[0], false, &["has leaped ahead"]);
     assert_eq!(values(&cluster), ["a"]);
     resume(&cluster);
