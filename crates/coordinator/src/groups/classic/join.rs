@@ -68,7 +68,7 @@ impl Group {
         self.check_member(&request.member_id, request.group_instance_id.as_ref()).map_err(reject)?;
         if self.needs_empty_assignment(origin, &request.member_id) {
             self.await_join(ctx, origin, request);
-            self.answer_join_early(ctx, &request.member_id, self.interim_generation());
+            self.respond_to_join_early(ctx, &request.member_id, self.interim_generation());
             return Ok(());
         }
         if request.protocols.iter().any(|protocol| self.owns_outdated(&protocol.metadata)) {

@@ -49,7 +49,7 @@ impl Group {
         self.outdated.extend(topics.iter().map(|topic| Str::copy_from(&topic.name)));
         let keepers = self.members.values().filter(|member| member.awaiting_join.is_some_and(|it| it.has_positions));
         for id in Vec::from_iter(keepers.map(|member| member.id.clone())) {
-            self.answer_join_early(ctx, &id, self.interim_generation());
+            self.respond_to_join_early(ctx, &id, self.interim_generation());
         }
         let joined = self.members.values().filter(|member| member.awaiting_join.is_some());
         let owners = joined.filter(|member| member.protocols.iter().any(|(_, bytes)| self.owns_outdated(bytes)));
@@ -62,12 +62,12 @@ impl Group {
     /// Removes a joining member, so that it gives up its partitions. Its JoinGroup succeeds, and its SyncGroup then fails
     /// with UNKNOWN_MEMBER_ID. After that error in a JoinGroup response, a static member of librdkafka would keep them.
     pub(super) fn remove_owner(&mut self, ctx: &mut EventContext<'_>, member_id: &Str) {
-        self.answer_join_early(ctx, member_id, self.generation);
+        self.respond_to_join_early(ctx, member_id, self.generation);
         self.remove_member(ctx, member_id);
     }
 
     /// Responds to a member's JoinGroup as to a follower's, although the join phase has not ended.
-    pub(super) fn answer_join_early(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, generation_id: i32) {
+    pub(super) fn respond_to_join_early(&mut self, ctx: &mut EventContext<'_>, member_id: &Str, generation_id: i32) {
         if let Some(awaiting) = self.members.get_mut(member_id).and_then(|member| member.awaiting_join.take()) {
             self.joined -= 1;
             let reply = self.joined_reply(member_id, awaiting.version);
