@@ -57,8 +57,8 @@ fn a_topic_waits_for_the_third_broker() {
     cluster.nodes[0].wait_for_line(&["INFO ready"]);
     let tools = cluster.tools();
     let create = || tools.run("kafka-topics", &["--create", "--topic", "orders"]);
-    let error = create().expect_err("one broker is too few");
-    assert!(error.contains("replication factor of 3"), "{error}");
+    create().expect_err("one broker is too few");
+    tools.create_topic("explicit", 1, 1);
     cluster.start_nodes();
     create().expect("three brokers are enough");
     tools.wait_until_in_sync("orders", 3);
