@@ -125,10 +125,14 @@ fn initial_controllers_form_a_dynamic_quorum() {
     // The active controller cannot be unregistered.
     let active = cluster.tools().active_controller().expect("the quorum is healthy");
     let standby = if active == 3 { "2" } else { "3" };
-    let removed =
-        run(&cluster, "kafka-metadata-quorum", &["remove-controller", "--controller-id", standby, "--unregister"]);
+    let remove = ["remove-controller", "--controller-id", standby, "--unregister"];
+    let removed = run(&cluster, "kafka-metadata-quorum", &remove);
     assert!(removed.contains(&format!("Unregistered KRaft controller {standby}")), "{removed}");
-    wait_for_health(cluster.node(1), true, &["2 of 2 voters"]);
+    // A controller that is removed before it has noticed the formation joins once more.
+    raftsman_testkit::wait_until("the quorum to have two voters", raftsman_testkit::WAIT_TIMEOUT, || {
+        println!("{:?}", cluster.tools().run("kafka-metadata-quorum", &remove));
+        cluster.tools().run("health", &[]).is_ok_and(|health| health.contains("2 of 2 voters"))
+    });
     let unknown = cluster.tools().run("kafka-cluster", &["unregister-controller", "--id", "9"]);
     assert!(unknown.as_ref().is_err_and(|error| error.contains("not currently registered")), "{unknown:?}");
     assert_eq!(run(&cluster, "kafka-cluster", &["api-versions"]).matches("\tProduce(0): ").count(), 3);
