@@ -188,7 +188,7 @@ fn merge(
 #[cfg(test)]
 mod tests {
     use raftsman_metadata::{MetadataRecord, PartitionImage};
-    use raftsman_types::{Uuid, WallTime};
+    use raftsman_types::{BrokerId, DirectoryId, Uuid, WallTime};
 
     use super::*;
 
@@ -220,7 +220,8 @@ mod tests {
         let create = |image: &mut MetadataImage, topic_id, count| {
             image.replay_record(&MetadataRecord::CreateTopic { name: "t".into(), topic_id });
             for partition in 0..count {
-                let state = PartitionImage::default().into();
+                let (replicas, directories) = (vec![BrokerId(1)], vec![DirectoryId::ZERO]);
+                let state = PartitionImage { replicas, directories, ..PartitionImage::default() }.into();
                 image.replay_record(&MetadataRecord::CreatePartition { topic_id, partition, state });
             }
         };
