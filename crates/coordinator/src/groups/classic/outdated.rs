@@ -1,7 +1,7 @@
 //! Restarts the members of a classic group after one of its topics was recreated.
 //!
 //! Members know a topic only by its name, so their positions may still be those of the deleted topic. The name is
-//! *outdated* until the next generation, in which every member has fetched its offsets anew. A cooperative member would
+//! *outdated* until the next generation, in which every member has refetched its offsets. A cooperative member would
 //! keep its positions across the rebalance. It is removed instead, so that it loses its partitions and joins again.
 //!
 //! kafka-python keeps its positions with any assignor, and even if it is removed while it joins. It drops only those of

@@ -131,7 +131,7 @@ impl<'a> Draft<'a> {
                 continue;
             }
             if let Some(topic) = image.topic(TopicId(topic_id)) {
-                // The retention starts anew, because the group's own record may have expired without the offsets.
+                // The retention restarts, because the group's own record may have expired without the offsets.
                 let value = OffsetCommitValue { commit_timestamp: now.0, ..value.clone() };
                 self.restore(Str::copy_from(&topic.name), partition, value);
             }
