@@ -27,6 +27,7 @@ mod producers;
 mod repair;
 mod replication;
 mod restored;
+mod restored_retention;
 mod returning;
 mod running_directories;
 mod segment_flushes;
