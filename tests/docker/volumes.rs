@@ -75,7 +75,12 @@ fn a_node_warns_if_its_data_is_not_on_the_users_volume() {
     assert!(printed.contains("not on the volume at /var/lib/kafka."), "{printed}");
 
     let anonymous = container.mount(&"b".repeat(64), OWN);
-    std::os::unix::fs::chown(anonymous, Some(1000), None).unwrap();
+    std::os::unix::fs::chown(&anonymous, Some(1000), None).unwrap();
+    assert_rejected(container.run("1000:1000", &[], &SERVER), "user 1000 cannot write /var/lib/kafka/raftsman-1");
+    for (file, text) in [("meta.properties", JOINED), (".image-rules", "")] {
+        fs::write(anonymous.join(file), text).unwrap();
+        std::os::unix::fs::chown(anonymous.join(file), Some(1000), None).unwrap();
+    }
     let printed = assert_started(container.run("1000:1000", &[], &SERVER), &["KAFKA_LOG_DIRS=/var/lib/raftsman"]);
     assert!(printed.contains("User 1000 cannot write that volume"), "{printed}");
 }

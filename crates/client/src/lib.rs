@@ -65,6 +65,6 @@ pub use producer::{Acked, Acks, Delivery, Producer, ProducerOptions};
 pub use raftsman_net::{ClientTls, Redaction, SaslCredentials, Security, TlsSettings};
 pub use raftsman_protocol::messages::create_acls::AclCreation;
 pub use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
-pub use record::{ConsumerRecord, ProducerRecord};
+pub use record::{ConsumerRecord, ProducerRecord, RecordClock};
 pub use share::{Acknowledgement, Settled, ShareConsumer, ShareOptions, ShareRecord};
 pub use transaction::{GroupMetadata, Transaction, TransactionOptions, TransactionalProducer};

@@ -2,6 +2,8 @@ use std::time::Duration;
 
 use raftsman_net::Security;
 
+use crate::record::RecordClock;
+
 /// Connection settings. The names in parentheses are those of Kafka's clients.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
@@ -30,6 +32,8 @@ pub struct ClientOptions {
     pub checks_node: bool,
     /// Receives the reason when a call has been waiting for several seconds. It may be called often.
     pub on_long_wait: Option<fn(&str)>,
+    /// The time of produced records that have no timestamp.
+    pub record_clock: RecordClock,
 }
 
 impl ClientOptions {
@@ -69,6 +73,7 @@ impl Default for ClientOptions {
             allow_auto_topic_creation: false,
             checks_node: true,
             on_long_wait: None,
+            record_clock: RecordClock::default(),
         }
     }
 }

@@ -48,7 +48,29 @@ pub struct ConsumerRecord {
     pub headers: Vec<(String, Option<Bytes>)>,
 }
 
-/// The timestamp of a record that is written now.
+/// A source of record timestamps. The default is this machine's clock.
+#[derive(Clone, Default)]
+pub struct RecordClock(Option<Arc<dyn Fn(WallTime) -> WallTime + Send + Sync>>);
+
+impl RecordClock {
+    /// A clock that passes this machine's time through `correct`.
+    pub fn corrected_by(correct: impl Fn(WallTime) -> WallTime + Send + Sync + 'static) -> RecordClock {
+        RecordClock(Some(Arc::new(correct)))
+    }
+
+    pub fn now(&self) -> WallTime {
+        let own = WallTime(now_ms());
+        self.0.as_ref().map_or(own, |correct| correct(own))
+    }
+}
+
+impl std::fmt::Debug for RecordClock {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("RecordClock").finish_non_exhaustive()
+    }
+}
+
+/// The time of this machine's clock.
 pub(crate) fn now_ms() -> i64 {
     WallTime::from(system_time()).0
 }

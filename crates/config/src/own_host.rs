@@ -8,7 +8,7 @@ use raftsman_net::listener::ListeningSocket;
 use raftsman_settings::node;
 
 use super::input::Settings;
-use super::listeners::{Endpoint, ListenerMap, is_loopback, is_wildcard, own_voter};
+use super::listeners::{ControllerBinding, Endpoint, ListenerMap, is_loopback, is_wildcard, own_voter};
 use super::quorum::Quorum;
 
 pub fn host_name() -> String {
@@ -80,6 +80,13 @@ pub(super) fn restrict_to_loopback(listeners: &mut ListenerMap, settings: &Setti
         if address == Ipv4Addr::LOCALHOST && !listeners.is_ipv4_only {
             listeners.on_ipv6_loopback.push(bound.name.clone());
         }
+    }
+    // The controller listener must not open a node that serves only local clients.
+    if let ControllerBinding::Added { fallback } = &mut listeners.controller_binding
+        && !listeners.broker.is_empty()
+        && listeners.broker.iter().all(Endpoint::is_loopback)
+    {
+        *fallback = None;
     }
 }
 

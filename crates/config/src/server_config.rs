@@ -122,7 +122,7 @@ impl ServerConfig {
         check_sessions(&settings)?;
         warnings.extend(own_cluster::check(&settings, alone, &log_dirs)?);
         listeners::check_effect(&settings, &listeners, warnings)?;
-        warnings.extend(listeners::warnings(&settings, &listeners));
+        warnings.extend(listeners::warnings(&settings, &listeners)?);
         let registry = RestListener::of_registry(&settings, &listeners, warnings)?;
         let proxy = RestListener::of_proxy(&settings, &listeners, warnings)?;
         let console = ConsoleConfig::derive(&settings, &listeners, authorizer.as_ref(), warnings)?;

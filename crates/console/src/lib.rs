@@ -111,6 +111,7 @@ impl Parts {
             connect_timeout: CONNECT_TIMEOUT,
             request_timeout: RESPONSE_TIMEOUT,
             api_timeout: RESPONSE_TIMEOUT,
+            record_clock: raftsman_http::record_clock(broker),
             ..ClientOptions::default()
         };
         let own_name = raftsman_config::host_name();

@@ -5,6 +5,7 @@
 
 pub mod bearer;
 pub mod browsers;
+mod clock;
 mod health;
 mod in_sync;
 mod listeners;
@@ -22,6 +23,7 @@ pub mod unread;
 pub mod uploads;
 pub mod url;
 
+pub use clock::record_clock;
 pub use health::{NodeHandles, Status};
 pub use in_sync::set_quorum_loss_check;
 pub use listeners::{API_LIMITS, HttpThread, serve_health};

@@ -150,6 +150,11 @@ pub fn has_static_min_isr(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7
 }
 
+/// Whether the finalized feature level allows `ScramCredential::generation`.
+pub fn has_credential_generations(image: &MetadataImage) -> bool {
+    image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7
+}
+
 /// Whether the finalized feature level guarantees that every group coordinator can load the offsets of deleted topics.
 pub fn has_hidden_offsets(image: &MetadataImage) -> bool {
     image.feature_level(RAFTSMAN_METADATA_VERSION) >= 7

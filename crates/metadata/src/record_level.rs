@@ -13,6 +13,7 @@
 //! | 5 | demotions for other causes than slowness; broken links; maintenance; the limits of nodes |
 //! | 6 | no records, but the groups of users in requests between nodes |
 //! | 7 | `NodeLimits::min_insync_replicas`, and the default minimum ISR of 2 |
+//! | 7 | `ScramCredential::generation` |
 //! | 7 | the offsets of deleted topics in `__consumer_offsets` |
 //! | 7 | the topic setting `restore.timestamp.ms` |
 //!
@@ -67,8 +68,7 @@ impl MetadataRecord {
             Self::DeleteAcl { id: _ } => 1,
             Self::TakeOver(KafkaOrigin { metadata_version: _, kraft_version: _, quorum_epoch: _, first_version: _ }) => 1,
             Self::SetScramCredential { user: _, mechanism: ScramMechanism::Sha256 | ScramMechanism::Sha512, credential } => {
-                let (None | Some(ScramCredential { salt: _, iterations: _, stored_key: _, server_key: _ })) = credential.as_deref();
-                1
+                credential.as_deref().map_or(1, credential_level)
             }
             Self::SetDelegationToken(token) => {
                 let DelegationToken {
@@ -100,6 +100,11 @@ impl MetadataRecord {
             Self::CreatePartition { topic_id: _, partition: _, state } => partition_level(state),
         }
     }
+}
+
+fn credential_level(credential: &ScramCredential) -> i16 {
+    let ScramCredential { salt: _, iterations: _, stored_key: _, server_key: _, generation } = credential;
+    if *generation == 0 { 1 } else { 7 }
 }
 
 fn limits_level(limits: NodeLimits) -> i16 {

@@ -17,7 +17,7 @@ use reqwest::StatusCode;
 
 use crate::clouds::{self, CloudStore, shown};
 use crate::config::Location;
-use crate::directory::LocalDirectory;
+use crate::directory::{LocalDirectory, MountCheck};
 use crate::transport::{is_busy, is_cut_off};
 use crate::{BucketConfig, InvalidBucket, Lookup};
 
@@ -97,6 +97,15 @@ impl ObjectBucket {
     pub fn with_state_file(mut self, path: PathBuf) -> ObjectBucket {
         if let Store::LocalDirectory(directory) = &mut self.store {
             directory.use_state_file(path);
+        }
+        self
+    }
+
+    /// Makes requests fail while `check` rejects the bucket's directory. Has no effect on other stores.
+    #[must_use]
+    pub fn with_mount_check(mut self, check: MountCheck) -> ObjectBucket {
+        if let Store::LocalDirectory(directory) = &mut self.store {
+            directory.use_mount_check(check);
         }
         self
     }

@@ -3,7 +3,7 @@
 
 use std::error::Error;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{fs, io};
 
@@ -17,11 +17,27 @@ pub(crate) struct LocalDirectory {
     inode: Arc<Mutex<Option<u64>>>,
     /// Keeps the inode across restarts, as `INODE ROOT`.
     state_file: Option<PathBuf>,
+    mount_check: MountCheck,
+    /// The root's inode when it last passed `mount_check`.
+    mounted_inode: Arc<Mutex<Option<u64>>>,
 }
+
+/// Fails if the system lists a disk for the directory, and has not mounted it.
+pub type MountCheck = fn(&Path) -> Result<(), String>;
 
 impl LocalDirectory {
     pub(crate) fn new(root: PathBuf) -> LocalDirectory {
-        LocalDirectory { root, inode: Arc::default(), state_file: None }
+        LocalDirectory {
+            root,
+            inode: Arc::default(),
+            state_file: None,
+            mount_check: |_| Ok(()),
+            mounted_inode: Arc::default(),
+        }
+    }
+
+    pub(crate) fn use_mount_check(&mut self, check: MountCheck) {
+        self.mount_check = check;
     }
 
     pub(crate) fn use_state_file(&mut self, path: PathBuf) {
@@ -52,6 +68,11 @@ impl LocalDirectory {
             return Err(format!("the target of the symbolic link {} is missing", link.display()).into());
         }
         let inode = fs::metadata(&self.root)?.ino();
+        let mounted = || self.mounted_inode.lock().unwrap_or_else(PoisonError::into_inner);
+        if *mounted() != Some(inode) {
+            (self.mount_check)(&self.root)?;
+            *mounted() = Some(inode);
+        }
         let known = || self.inode.lock().unwrap_or_else(PoisonError::into_inner);
         let previous = *known();
         if previous != Some(inode) {

@@ -160,6 +160,7 @@ impl Call {
             security: self.proxy.config.inter_broker_security.clone(),
             request_timeout: WAIT_TIMEOUT / 3,
             api_timeout: WAIT_TIMEOUT,
+            record_clock: self.proxy.record_clock.clone(),
             ..options
         };
         Ok(Client::unconnected(&self.proxy.bootstrap, options)?)

@@ -29,6 +29,7 @@ use raftsman_broker::api::BrokerState;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
+use raftsman_client::RecordClock;
 use raftsman_config::ProxyOptions;
 use raftsman_env::time::sleep;
 use raftsman_http::ProxyMetrics;
@@ -48,6 +49,7 @@ pub(crate) struct Proxy {
     metadata: MetadataCache,
     broker_status: Arc<BrokerStatus>,
     schemas: SchemaService,
+    record_clock: RecordClock,
     /// `None` if clients need no login.
     pub authenticator: Option<ApiAuthenticator>,
     users: Users,
@@ -64,6 +66,7 @@ impl Proxy {
             metadata: broker.metadata.clone(),
             broker_status: broker.broker_status.clone(),
             schemas: broker.schemas.clone(),
+            record_clock: raftsman_http::record_clock(broker),
             authenticator: needs_authentication.then(|| ApiAuthenticator::new(broker)),
             users: Users::default(),
             instances: Instances::default(),

@@ -27,7 +27,7 @@ pub struct TokenCredential {
 /// A credential in the metadata with which a client has authenticated. The client's session ends if it is revoked.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoredCredential {
-    Password { mechanism: ScramMechanism, user: Arc<str> },
+    Password { mechanism: ScramMechanism, user: Arc<str>, generation: u64 },
     Token { id: Arc<str>, expires: WallTime },
 }
 
@@ -36,7 +36,9 @@ impl StoredCredential {
     /// A token whose expiry was brought forward is revoked, because its sessions would outlast it.
     pub fn is_revoked(&self, credentials: &dyn Credentials) -> bool {
         match self {
-            StoredCredential::Password { mechanism, user } => credentials.user(*mechanism, user).is_none(),
+            StoredCredential::Password { mechanism, user, generation } => {
+                credentials.user(*mechanism, user).is_none_or(|it| it.generation != *generation)
+            }
             StoredCredential::Token { id, expires } => credentials.token(id).is_none_or(|it| it.expires < *expires),
         }
     }

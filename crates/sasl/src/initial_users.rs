@@ -40,7 +40,7 @@ impl InitialUser {
 
     /// The form for files, which has only the keys that a server stores.
     pub fn to_text(&self) -> String {
-        let ScramCredential { salt, iterations, stored_key, server_key } = &self.credential;
+        let ScramCredential { salt, iterations, stored_key, server_key, generation: _ } = &self.credential;
         let [salt, stored_key, server_key] = [salt, stored_key, server_key].map(|bytes| STANDARD.encode(bytes));
         let (mechanism, name) = (self.mechanism.name(), &self.name);
         format!(
@@ -69,7 +69,7 @@ impl InitialUser {
             }
             (None, Some(salted), _, Some(salt)) => scram_credential(mechanism, &salted, &salt, iterations),
             (None, None, Some((stored_key, server_key)), Some(salt)) => {
-                ScramCredential { salt, iterations, stored_key, server_key }
+                ScramCredential { salt, iterations, stored_key, server_key, generation: 0 }
             }
             (None, None, None, _) => {
                 return Err("You must supply one of 'password' or 'saltedpassword' to add-scram".to_owned());

@@ -14,6 +14,7 @@ use raftsman_settings::{Setting, node, topic};
 use raftsman_tiering::Bucket;
 
 use crate::memory::{budgets, memory_limit};
+use crate::mount_points::require_mounted;
 
 /// Configures object storage without contacting it. Returns `None` if the node has no broker or the feature is off.
 ///
@@ -72,6 +73,7 @@ fn open_bucket(config: &ServerConfig) -> Result<Arc<dyn Bucket>, InvalidBucket> 
     }
     let bucket = BucketConfig::read(&|name| config.settings.as_written(name).map(str::to_owned), None)?;
     let bucket = ObjectBucket::open(&bucket, &|name| std::env::var(name).ok())?;
+    let bucket = bucket.with_mount_check(|root| require_mounted(root).map_err(|error| error.to_string()));
     Ok(Arc::new(bucket.with_state_file(config.log_dirs[0].join("raftsman-bucket-folder"))))
 }
 

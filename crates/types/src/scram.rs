@@ -35,6 +35,9 @@ pub struct ScramCredential {
     pub iterations: u32,
     pub stored_key: Vec<u8>,
     pub server_key: Vec<u8>,
+    /// Tells a new password from a deleted and recreated user: the metadata version at which the user got a
+    /// credential for this mechanism. It is 0 for initial and migrated users, and below `raftsman.metadata.version` 7.
+    pub generation: u64,
 }
 
 impl fmt::Debug for ScramCredential {

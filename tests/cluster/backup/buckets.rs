@@ -151,6 +151,21 @@ async fn an_empty_mount_point_is_an_outage_also_after_a_restart() {
     assert_eq!(bucket.get("a/b", None).await, Ok("kept".into()));
 }
 
+#[tokio::test]
+async fn a_listed_mount_point_is_an_outage_until_it_is_mounted() {
+    let directory = tempfile::tempdir().unwrap();
+    let [root, disk] = ["shared", "disk"].map(|name| directory.path().join(name));
+    std::fs::create_dir(&root).unwrap();
+    std::fs::create_dir(&disk).unwrap();
+    let bucket = open(&format!(".url=file://{}", root.display()), "").unwrap();
+    let bucket = bucket
+        .with_mount_check(|root| if root.with_file_name("disk").exists() { Err("no disk".into()) } else { Ok(()) });
+    every_request_fails(&bucket).await;
+    // This fails unless the mount point is still empty.
+    std::fs::rename(&disk, &root).unwrap();
+    bucket.put("a/b", vec!["kept".into()]).await.unwrap();
+}
+
 const S3: &str = ".url=s3://b .access.key.id=made-up .secret.key=made-up";
 
 /// A store that passes each request's head to `serve`. Returns its URL and the heads.

@@ -7,8 +7,8 @@ use raftsman_client::{
     TransactionOptions, TransactionalProducer,
 };
 use raftsman_testkit::{
-    ClusterOptions, Minio, ProcessCluster, ProcessNode, RunningCommand, Tools, WAIT_TIMEOUT, crash_in, raftsman_binary,
-    read_committed_log, wait_until, wait_until_some,
+    ClusterOptions, Minio, ProcessCluster, ProcessNode, Protection, RunningCommand, Tools, WAIT_TIMEOUT, crash_in,
+    raftsman_binary, read_committed_log, wait_until, wait_until_some,
 };
 use raftsman_types::TopicPartition;
 use rustix::fs::{CWD, Mode, mkfifoat};
@@ -262,6 +262,35 @@ fn records_that_acls_protect_go_into_an_open_cluster_only_on_request() {
     assert!(files_below(to.path(), ".log").is_empty());
     assert!(restore(&["--into-open-cluster"]).unwrap().contains("The ACLs are left out"));
     assert_eq!(read(&new, "orders", 1), [(0, 0, "secret".to_owned())]);
+}
+
+#[test]
+fn records_that_authentication_protects_go_into_an_open_cluster_only_on_request() {
+    let (_from, from_url) = directory_bucket();
+    let with_certificates = |url: &str| {
+        let settings = [&SETTINGS[..], &[("remote.storage.url", url)]].concat();
+        let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &settings));
+        let certificates = cluster.close(Protection::MutualTls);
+        cluster.node(1).unset("ssl.client.auth");
+        for listener in ["plaintext", "controller"] {
+            cluster.node(1).set(&format!("listener.name.{listener}.ssl.client.auth"), "required");
+        }
+        cluster.start_nodes();
+        (cluster, certificates)
+    };
+    let (old, _certificates) = with_certificates(&from_url);
+    old.tools().create_topic("orders", 1, 1);
+    write(&old.tools(), "orders", 0, &["secret"]);
+    wait_for_backup(&["--from", &from_url], &[("orders", 1)]);
+    drop(old);
+
+    let (_open_bucket, url) = directory_bucket();
+    let open = one_node(&url);
+    assert!(open.tools().run("restore", &["--from", &from_url]).unwrap_err().contains("this cluster requires none"));
+    open.tools().run("restore", &["--from", &from_url, "--into-open-cluster"]).unwrap();
+    let (_secured_bucket, url) = directory_bucket();
+    let (secured, _certificates) = with_certificates(&url);
+    secured.tools().run("restore", &["--from", &from_url]).unwrap();
 }
 
 fn files_below(directory: &Path, ending: &str) -> Vec<PathBuf> {

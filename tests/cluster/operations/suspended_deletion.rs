@@ -49,7 +49,13 @@ fn the_retention_of_restored_metadata_applies_only_after_the_confirmation() {
     configure_topic(&cluster, "retention.ms=-1");
     produce(&cluster, "a");
     wait_for_health(&cluster.nodes[0], true, &[]);
-    restart_all(&mut cluster, || restore(&node));
+    let stopped = cluster.node(1);
+    stopped.stop(WAIT_TIMEOUT);
+    restore(&node);
+    stopped.start_command(&["takeover", "--back"]);
+    assert!(!stopped.wait_for_exit(WAIT_TIMEOUT).success());
+    stopped.wait_for_line(&["which the controllers have lost", "Nothing was changed"]);
+    cluster.start_nodes();
     assert!(run(&cluster, "resume-deletion", &["--dry-run"]).starts_with("Would confirm: the logs of broker 1"));
     let stopped = cluster.node(1);
     stopped.stop(WAIT_TIMEOUT);

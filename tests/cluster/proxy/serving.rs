@@ -2,9 +2,11 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::Shutdown;
+use std::time::SystemTime;
 
 use raftsman_client::partition_for_key;
-use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
+use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, require, wait_until};
+use raftsman_types::WallTime;
 use serde_json::{Value, json};
 
 use super::rig::{ProxyClient, records, values};
@@ -26,6 +28,26 @@ fn records_are_written_and_read_over_http() {
     no_record_is_skipped(&proxy);
     members_share_partitions_and_find_new_topics(&proxy);
     an_amount_is_stored_in_either_notation(&proxy.in_format("avro"));
+}
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn a_node_whose_clock_is_behind_gives_records_the_time_of_the_majority() {
+    require(&[Need::Faketime]);
+    let settings = [("group.initial.rebalance.delay.ms", "0"), ("offsets.topic.num.partitions", "1")];
+    let mut cluster =
+        ProcessCluster::prepare(&ClusterOptions { has_clocks: true, ..ClusterOptions::new(3, &settings) });
+    let proxy = ProxyClient::start(&mut cluster).remove(0);
+    cluster.tools().create_topic("orders", 1, 3);
+    let yesterday = WallTime::from(SystemTime::now()).0 - 86_400_000;
+    cluster.clocks[0].shift(-30 * 86_400);
+    cluster.node(1).wait_for_line(&["deletion is suspended: the clock"]);
+    proxy.post("/topics/orders", &records([1]));
+    let path = format!("/v3/clusters/{}/topics/orders/records", proxy.cluster_id());
+    proxy.post(&path, &json!({ "value": { "type": "JSON", "data": 2 } }));
+    for record in proxy.read(&proxy.subscriber("orders", "orders"), 1_000, 2) {
+        assert!(record["timestamp"].as_i64() > Some(yesterday), "{record}");
+    }
 }
 
 fn an_amount_is_stored_in_either_notation(proxy: &ProxyClient) {

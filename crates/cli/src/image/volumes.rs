@@ -58,8 +58,11 @@ pub fn new_directory(container: &dyn Container, node_id: &str) -> String {
     let is_at_kafkas_path = |place: &str| {
         is_on_users_volume(container, place) && place.strip_suffix("/raftsman") == Some(mount_point(container, place))
     };
-    let mut candidates = candidates(container, node_id).into_iter();
-    candidates.find(|place| is_usable(container, place) || is_at_kafkas_path(place)).unwrap_or_else(|| {
+    let candidates = candidates(container, node_id);
+    let usable = candidates.iter().find(|place| is_usable(container, place) || is_at_kafkas_path(place));
+    // It also fails if no such volume is writable, because the data would be lost with the container.
+    let mounted = usable.or_else(|| candidates.iter().find(|place| is_on_users_volume(container, place)));
+    mounted.cloned().unwrap_or_else(|| {
         // Without a container engine that mounts volumes, a directory that exists here but not in the image is treated
         // as a volume.
         let has_engine = mount_of(container, OWN).is_some();

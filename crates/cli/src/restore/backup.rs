@@ -20,6 +20,7 @@ pub(super) struct Backup<'a> {
     name: SnapshotName,
     pub image: MetadataImage,
     pub topic_defaults: StaticSettings,
+    pub requires_authentication: bool,
 }
 
 impl fmt::Display for Backup<'_> {
@@ -158,8 +159,9 @@ impl<'a> Backup<'a> {
         cluster_id: &str,
         name: SnapshotName,
     ) -> Result<Backup<'a>, BucketError> {
-        let Snapshot { image, topic_defaults } = Snapshot::load(bucket, cluster_id, name).await?;
-        Ok(Backup { bucket, cluster_id: cluster_id.to_owned(), name, image, topic_defaults })
+        let Snapshot { image, topic_defaults, requires_authentication } =
+            Snapshot::load(bucket, cluster_id, name).await?;
+        Ok(Backup { bucket, cluster_id: cluster_id.to_owned(), name, image, topic_defaults, requires_authentication })
     }
 
     /// Fails if the leader of a partition had not finished a copy when the backup was taken.

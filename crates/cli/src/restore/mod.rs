@@ -5,6 +5,7 @@
 //! Reading order: `backup` (which one, and what is in it), `plan` (the topic to create), `topics`,
 //! then `groups`, `schemas` and `settings`. `list` and `verify` only read.
 
+mod authentication;
 mod backup;
 mod groups;
 mod list;
@@ -33,6 +34,7 @@ use raftsman_settings::node;
 use raftsman_types::is_internal_topic;
 
 use crate::declarative::setting_with_units;
+use authentication::requires_authentication;
 use backup::Backup;
 
 /// `raftsman restore`.
@@ -68,8 +70,8 @@ pub struct RestoreArguments {
     /// A setting for the restored topics, such as retention.ms=-1. May be repeated.
     #[arg(long = "config", value_name = "KEY=VALUE", value_parser = setting_with_units)]
     configs: Vec<(String, String)>,
-    /// Allow restoring a backup with ACLs into an unsecured cluster, where all clients can read the
-    /// records.
+    /// Allow restoring the backup of a cluster with ACLs or authentication into an unsecured cluster,
+    /// where all clients can read the records.
     #[arg(long)]
     into_open_cluster: bool,
     /// List the backups, and the topics in the latest one.
@@ -145,6 +147,14 @@ pub fn run(arguments: &RestoreArguments) -> Result<ExitCode, Failure> {
         let backup = Backup::choose(&source, arguments, Some(&target.cluster_id)).await?;
         if !backup.image.acls.is_empty() && !arguments.into_open_cluster {
             check_protection(&client, &target, arguments).await?;
+        }
+        if backup.requires_authentication && !requires_authentication(&target.settings) && !arguments.into_open_cluster
+        {
+            return Err(Failure::Message(
+                "the cluster of this backup required authentication, but this cluster requires none, so anyone who \
+                 reaches it could read the records. Secure its listeners, or add --into-open-cluster"
+                    .to_owned(),
+            ));
         }
         say!("Restoring from {backup} into cluster {}.", target.cluster_id);
         restore(&Restore { arguments, backup, client, target, problems: Cell::new(0) }).await

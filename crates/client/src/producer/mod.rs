@@ -21,7 +21,6 @@ pub(crate) use identity::{Identity, TransactionalIdentity};
 pub use options::{Acks, ProducerOptions};
 
 use crate::partitioner::{Partitioner, StickyPartitioner, partition_for_key};
-use crate::record::now_ms;
 use crate::{Client, ClientError, ProducerRecord};
 use identity::IdentitySource;
 use sender::{PartitionSender, Queued};
@@ -121,7 +120,7 @@ impl Producer {
     ) -> Result<Delivery, ClientError> {
         let queue = self.queue(&mut *self.state.lock().await, record.topic.clone(), partition);
         let (settle, delivery) = oneshot::channel();
-        let timestamp_ms = record.timestamp_ms.unwrap_or_else(now_ms);
+        let timestamp_ms = record.timestamp_ms.unwrap_or_else(|| self.client.options().record_clock.now().0);
         queue
             .send(Queued { record, timestamp_ms, settle, failures, deadline })
             .await

@@ -72,3 +72,10 @@ fn lacks_controllers(settings: &Settings) -> bool {
     ];
     !keys.into_iter().any(|key| settings.is_given(key))
 }
+
+/// Whether the configuration chooses the listeners' security protocols. If not, they are `PLAINTEXT` only by default.
+pub(super) fn names_protocols(settings: &Settings) -> bool {
+    settings.is_given(node::LISTENERS)
+        || settings.is_given(node::ADVERTISED_LISTENERS)
+        || settings.is_given(node::LISTENER_SECURITY_PROTOCOL_MAP)
+}

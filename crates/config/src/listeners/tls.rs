@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use raftsman_net::{ClientAuth, SecurityProtocol, TlsSettings};
 use raftsman_settings::{Setting, listener, node};
 
+use super::defaults::names_protocols;
 use super::map::ListenerMap;
 use crate::input::{ConfigError, Settings, Warning};
 use crate::misspellings::requires_client_certificates;
@@ -109,6 +110,9 @@ pub(crate) fn check_effect(
         }
     }
     if !listeners.used().chain(HTTP_LISTENERS).any(|name| has_tls(settings, listeners, name)) {
+        if let Some(key) = KEYS.iter().find(|key| settings.is_given(**key)).filter(|_| !names_protocols(settings)) {
+            return reject_ineffective(key.name(), format!("the default listener has no TLS; {turn_on}"));
+        }
         let stores = KEYS.into_iter().chain([node::SSL_TRUSTSTORE_LOCATION, node::SSL_TRUSTSTORE_CERTIFICATES]);
         warnings.extend(stores.filter(|key| settings.is_given(*key)).map(|key| {
             Warning::Assumed(format!(

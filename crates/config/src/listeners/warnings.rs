@@ -4,11 +4,14 @@ use raftsman_net::SecurityProtocol;
 use raftsman_net::TlsSettings;
 use raftsman_settings::{ConfigKey, listener, node};
 
+use super::defaults::names_protocols;
 use super::map::ListenerMap;
 use super::tls::{HTTP_LISTENERS, has_tls};
-use crate::input::{JAAS, Settings, Warning};
+use crate::input::{ConfigError, JAAS, Settings, Warning};
 
-pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
+/// # Errors
+/// There are JAAS users, and only the default listener, which does not authenticate.
+pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Result<Vec<Warning>, ConfigError> {
     let mut warnings = Vec::new();
     for (key, from) in settings.keys().filter(|(key, _)| ConfigKey::is_of_listener(key)) {
         let of_controller = listeners.controller.as_ref().and_then(|endpoint| listener::strip(key, &endpoint.name));
@@ -44,13 +47,19 @@ pub fn warnings(settings: &Settings, listeners: &ListenerMap) -> Vec<Warning> {
     let has_credentials =
         listeners.used().any(|name| listeners.protocols.of(name).is_some_and(SecurityProtocol::has_sasl));
     if has_users && !has_credentials && !listeners.broker.is_empty() {
-        warnings.push(Warning::Assumed(
-            "there are JAAS settings, but no listener uses SASL authentication: map one to SASL_SSL or \
-             SASL_PLAINTEXT in listener.security.protocol.map"
-                .to_owned(),
-        ));
+        let message = "there are JAAS settings, but no listener uses SASL authentication: map one to SASL_SSL or \
+                       SASL_PLAINTEXT in listener.security.protocol.map";
+        // Other keys and sections have the credentials of plugins, ZooKeeper or JMX.
+        let has_jaas_key =
+            settings.keys().any(|(key, _)| key == JAAS || (key.ends_with(JAAS) && ConfigKey::is_of_listener(key)));
+        let has_server_section =
+            || settings.jaas_file().is_some_and(|file| matches!(file.section(&["KafkaServer"]), Ok(Some(_))));
+        if !names_protocols(settings) && (has_jaas_key || has_server_section()) {
+            return Err(ConfigError::Contradiction(format!("{message}, or remove them")));
+        }
+        warnings.push(Warning::Assumed(message.to_owned()));
     }
-    warnings
+    Ok(warnings)
 }
 
 /// Whether a per-listener key names a listener that this node has, or knows from other nodes.

@@ -36,6 +36,7 @@ fn an_added_controller_listener_is_on_loopback_or_at_the_address_among_the_voter
         (VOTERS.to_owned(), "CONTROLLER://a:19093", "CONTROLLER://:19093"),
         (format!("{VOTERS} {SASL} {secured}"), "CONTROLLER://a:19093", "CONTROLLER://:19093"),
         (format!("{VOTERS} {SASL}"), "CONTROLLER://a:19093", ""),
+        (format!("{VOTERS} advertised.listeners=PLAINTEXT://localhost:9092"), "CONTROLLER://a:19093", ""),
         (format!("{VOTERS} host.name=a"), "CONTROLLER://a:19093", ""),
         (format!("{bitnami} listener.security.protocol.map=PLAINTEXT:PLAINTEXT"), "CONTROLLER://a:9093", ""),
     ] {

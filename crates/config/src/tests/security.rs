@@ -119,6 +119,7 @@ fn settings_that_promise_protection_fail_at_startup() {
     for line in [
         "allow.everyone.if.no.acl.found=false",
         "ssl.client.auth=required",
+        "ssl.keystore.location=/k",
         "create.topic.policy.class.name=com.example.Policy",
         "listener.name.plaintext.principal.builder.class=com.example.Strict",
         "listener.name.plaintext.plain.sasl.server.callback.handler.class=com.example.Ldap",
@@ -141,11 +142,25 @@ fn settings_of_a_listener_work_or_are_warned_of() {
     let (config, warnings) = load(&file, &[], &[]).unwrap();
     let lifetime = sasl_settings(&config.settings, "OUT", None).unwrap().mechanisms[0].1;
     assert_eq!((lifetime, warnings), (Some(Duration::from_millis(7)), Vec::new()));
+    let plaintext = format!("listeners=PLAINTEXT://h:1\n{users}");
     for (line, why) in
-        [("listener.name.plaintext.host.max.connections=3", "no such listener"), (users, "no listener uses SASL")]
+        [("listener.name.plaintext.host.max.connections=3", "no such listener"), (&plaintext, "no listener uses SASL")]
     {
         let (_, warnings) = load(line, &[], &[]).unwrap();
         assert!(warnings.iter().any(|warning| warning.to_string().contains(why)), "{warnings:?}");
+    }
+}
+
+#[test]
+fn users_with_only_the_default_listener_fail_at_startup() {
+    let module = "PlainLoginModule required user_a=b;";
+    let error = load(&format!("sasl.jaas.config={module}"), &[], &[]).unwrap_err().to_string();
+    assert!(error.contains("no listener uses SASL"), "{error}");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let options = format!("-Djava.security.auth.login.config={}", file.path().display());
+    for (section, starts) in [("KafkaServer", false), ("Client", true)] {
+        fs::write(file.path(), format!("{section} {{ {module} }};")).unwrap();
+        assert_eq!(load("", &[], &[("KAFKA_OPTS", &options)]).is_ok(), starts, "{section}");
     }
 }
 

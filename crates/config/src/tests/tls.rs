@@ -48,7 +48,8 @@ fn an_ineffective_tls_setting_fails_at_startup() {
 
 #[test]
 fn other_settings_of_tls_work_or_are_warned_of() {
-    assert!(said("ssl.keystore.location=/k\nssl.client.auth=none").unwrap().contains("nothing is encrypted"));
+    let plaintext = "listeners=PLAINTEXT://h:1\nssl.keystore.location=/k\nssl.client.auth=none";
+    assert!(said(plaintext).unwrap().contains("nothing is encrypted"));
     assert!(said(&format!("{SECURED}listener.name.open.ssl.protocol=TLSv1.2")).unwrap().contains("no effect"));
     for line in [
         "listener.name.elsewhere.ssl.client.auth=required",

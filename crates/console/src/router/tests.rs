@@ -235,7 +235,8 @@ async fn a_session_ends_with_a_logout_or_a_new_password() {
     assert_eq!(status("/api/logout", "{}", &first).await, 200);
     assert_eq!((status("/api/topics", "", &first).await, status("/api/topics", "", &second).await), (401, 200));
     let mut image = (*parts.metadata.load()).clone();
-    let credential = ScramCredential { salt: vec![1], iterations: 4096, stored_key: vec![2], server_key: vec![3] };
+    let credential =
+        ScramCredential { salt: vec![1], iterations: 4096, stored_key: vec![2], server_key: vec![3], generation: 0 };
     image.scram_users.insert(("alice".into(), ScramMechanism::Sha512), Arc::new(credential));
     parts.metadata.publish(Arc::new(image));
     assert_eq!(status("/api/topics", "", &second).await, 401);

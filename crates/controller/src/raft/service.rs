@@ -178,6 +178,7 @@ impl raft_server::Raft for RaftService {
             return Ok(Response::new(pb::InstallSnapshotReply { vote: None, expected_offset: Some(0) }));
         } else if request.done {
             let snapshot = Snapshot { meta, snapshot: self.snapshot.lock().finish() };
+            self.quorum.verification.check_snapshot(snapshot.snapshot.clone()).await.map_err(Status::unavailable)?;
             vote = self.quorum.node.raft.install_full_snapshot(vote, snapshot).await.map_err(stopped)?.vote;
         }
         Ok(Response::new(pb::InstallSnapshotReply { vote: Some(vote_to_pb(&vote)), expected_offset: None }))

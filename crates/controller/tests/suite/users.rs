@@ -50,8 +50,9 @@ pub fn issue(world: &mut World, request: KafkaRequest) -> Vec<u8> {
     response.hmac.to_vec()
 }
 
-fn ann() -> ScramUsers {
-    let credential = scram_credential(ScramMechanism::Sha256, b"salted", b"salt", 4096);
+fn ann(generation: u64) -> ScramUsers {
+    let mut credential = scram_credential(ScramMechanism::Sha256, b"salted", b"salt", 4096);
+    credential.generation = generation;
     ScramUsers::unit(("ann".into(), ScramMechanism::Sha256), Arc::new(credential))
 }
 
@@ -62,13 +63,14 @@ fn one_controller_is_silent() -> Controllers {
 #[test]
 fn each_user_of_a_request_is_changed_or_rejected_independently() {
     let mut world = World::new(ClusterSettings::default());
+    let created_at = world.image.version;
     let long = "z".repeat(1025);
     let set =
         [("", 1, 4096), ("ann", 1, 4096), ("b", 3, 4096), ("c", 1, -1), ("d", 2, 16385), (long.as_str(), 1, 4096)];
     assert_eq!(alter(&mut world, &[("e", 1)], &set), [93, 0, 33, 93, 93, 91, 93]);
     assert_eq!(alter(&mut world, &[("ann", 1)], &[("ann", 1, 4096), ("b", 2, 4096), ("b", 2, 4096)]), [92, 92]);
     assert_eq!(alter(&mut world, &[("ann", 2)], &[]), [91]);
-    assert_eq!(world.image.scram_users, ann());
+    assert_eq!(world.image.scram_users, ann(created_at));
     assert_eq!(alter(&mut world, &[("ann", 1)], &[]), [0]);
     assert!(world.image.scram_users.is_empty());
 }
@@ -78,9 +80,24 @@ fn the_mechanisms_of_a_user_change_in_one_entry_or_not_at_all() {
     let mut world = World::new(ClusterSettings::default());
     assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096), ("ann", 2, -1)]), [93]);
     assert!(world.image.scram_users.is_empty());
+    let created_at = world.image.version;
     assert_eq!(alter(&mut world, &[], &[("ann", 1, 8192), ("ann", 2, 4096)]), [0]);
     assert_eq!(alter(&mut world, &[("ann", 2)], &[("ann", 1, 4096)]), [0]);
-    assert_eq!((world.log.last().unwrap().records.len(), &world.image.scram_users), (2, &ann()));
+    assert_eq!((world.log.last().unwrap().records.len(), &world.image.scram_users), (2, &ann(created_at)));
+}
+
+#[test]
+fn a_recreated_user_has_a_new_generation_from_feature_level_7() {
+    for level in [6, 7] {
+        let mut world = World::new(ClusterSettings { initial_users: ann(0), ..Default::default() });
+        world.image.features.insert(RAFTSMAN_METADATA_VERSION.into(), level);
+        assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096)]), [0]);
+        assert_eq!(world.image.scram_users, ann(0));
+        assert_eq!(alter(&mut world, &[("ann", 1)], &[]), [0]);
+        let generation = if level == 7 { world.image.version } else { 0 };
+        assert_eq!(alter(&mut world, &[], &[("ann", 1, 4096)]), [0]);
+        assert_eq!(world.image.scram_users, ann(generation));
+    }
 }
 
 #[test]
@@ -94,8 +111,8 @@ fn users_and_tokens_wait_for_their_feature_level() {
 #[test]
 fn initial_users_are_in_the_entry_that_forms_the_cluster_even_if_a_controller_is_late() {
     let world =
-        World::formed_by(one_controller_is_silent(), ClusterSettings { initial_users: ann(), ..Default::default() });
-    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (7, &ann()));
+        World::formed_by(one_controller_is_silent(), ClusterSettings { initial_users: ann(0), ..Default::default() });
+    assert_eq!((world.image.feature_level(RAFTSMAN_METADATA_VERSION), &world.image.scram_users), (7, &ann(0)));
     let records = &world.log.last().unwrap().records;
     assert!(matches!(records[..], [MetadataRecord::FormCluster { .. }, .., MetadataRecord::SetScramCredential { .. }]));
 }

@@ -15,7 +15,7 @@ use raftsman_broker::cluster::MetadataCache;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
-use raftsman_types::{Caller, Principal, ScramMechanism};
+use raftsman_types::{Caller, Principal};
 use subtle::ConstantTimeEq;
 
 use super::{Credential, Passwords, Rejection, credential_of};
@@ -53,8 +53,9 @@ impl Authenticated {
     /// Whether one of the user's SCRAM credentials was deleted after the request began.
     pub fn is_revoked(&self, image: &MetadataImage) -> bool {
         let Principal::User(name) = &self.caller.principal else { return false };
-        let mut had = ScramMechanism::ALL.into_iter().zip(&self.credential).filter(|(_, before)| before.is_some());
-        had.any(|(mechanism, _)| !image.scram_users.contains_key(&(name.clone(), mechanism)))
+        self.credential.iter().zip(credential_of(image, name)).any(|(before, now)| {
+            before.as_ref().is_some_and(|before| now.is_none_or(|now| now.generation != before.generation))
+        })
     }
 }
 
@@ -212,6 +213,22 @@ mod tests {
         known.remember(client.clone(), checked("right"), Ok(()));
         let outcomes = ["old", "right", "guess", "right"].map(|password| known.recall(&client, &checked(password)));
         assert_eq!(outcomes, [Some(Err(Rejection::Wrong)), Some(Ok(())), None, None]);
+    }
+
+    #[test]
+    fn a_request_ends_if_its_user_is_recreated_but_not_with_a_new_password() {
+        let image = |password: &[u8], generation| {
+            let mechanism = raftsman_types::ScramMechanism::Sha256;
+            let mut keys = raftsman_sasl::scram_credential(mechanism, password, b"salt", 4096);
+            keys.generation = generation;
+            let mut image = MetadataImage::default();
+            image.scram_users.insert(("ann".into(), mechanism), Arc::new(keys));
+            image
+        };
+        let credential = credential_of(&image(b"old", 1), "ann");
+        let user = Authenticated { caller: Caller::of(Principal::User("ann".into())), token_expires: None, credential };
+        let later = [image(b"new", 1), image(b"new", 2), MetadataImage::default()];
+        assert_eq!(later.map(|image| user.is_revoked(&image)), [false, true, true]);
     }
 
     #[test]

@@ -6,7 +6,13 @@ use raftsman_metadata::{DelegationToken, MetadataImage, MetadataRecord};
 use raftsman_types::{ScramCredential, ScramMechanism, WallTime};
 
 fn credential(mechanism: ScramMechanism, key: Option<u8>) -> MetadataRecord {
-    let of = |key| ScramCredential { salt: vec![1], iterations: 4096, stored_key: vec![key], server_key: vec![key] };
+    let of = |key| ScramCredential {
+        salt: vec![1],
+        iterations: 4096,
+        stored_key: vec![key],
+        server_key: vec![key],
+        generation: 0,
+    };
     MetadataRecord::SetScramCredential { user: "ann".into(), mechanism, credential: key.map(of).map(Arc::new) }
 }
 

@@ -9,9 +9,9 @@ use axum::body::{Body, BodyDataStream};
 use axum::response::Response;
 use bytes::Bytes;
 use chrono::{DateTime, SecondsFormat, Utc};
-use raftsman_client::{Delivery, ProducerRecord};
+use raftsman_client::{Delivery, ProducerRecord, RecordClock};
 use raftsman_env::runtime::boxed;
-use raftsman_env::time::{Instant, system_time};
+use raftsman_env::time::Instant;
 use raftsman_http::ProxyMetrics;
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::SubjectNameStrategy;
@@ -169,7 +169,7 @@ impl Writer {
         }
         let [partition, header_list, key, value, timestamp] =
             Field::of_body(object)?.fields(["partition_id", "headers", "key", "value", "timestamp"])?;
-        let (topic, time) = (self.placement.topic.name.clone(), time(timestamp)?);
+        let (topic, time) = (self.placement.topic.name.clone(), time(timestamp, &self.call.proxy.record_clock)?);
         let mut response = json!({
             "error_code": 200,
             "cluster_id": self.call.parameter("cluster"),
@@ -233,9 +233,11 @@ impl Writer {
     }
 }
 
-fn time(given: Field<'_>) -> Result<DateTime<Utc>, Failure> {
-    let Some(text) = given.unquoted() else { return Ok(system_time().into()) };
-    let time = text.parse().map_or_else(|_| text.parse().ok(), DateTime::from_timestamp_millis);
+fn time(given: Field<'_>, clock: &RecordClock) -> Result<DateTime<Utc>, Failure> {
+    let time = match given.unquoted() {
+        Some(text) => text.parse().map_or_else(|_| text.parse().ok(), DateTime::from_timestamp_millis),
+        None => DateTime::from_timestamp_millis(clock.now().0),
+    };
     (time.filter(|time| time.timestamp_millis() >= 0)).ok_or_else(|| {
         given.invalid("must be a timestamp, such as 2026-01-31T12:00:00Z or milliseconds since the Unix epoch")
     })

@@ -54,7 +54,7 @@ fn registration() -> BrokerRegistration {
 
 fn credential() -> Arc<ScramCredential> {
     let (stored_key, server_key) = (b"stored".to_vec(), b"server".to_vec());
-    Arc::new(ScramCredential { salt: b"pepper".to_vec(), iterations: 8192, stored_key, server_key })
+    Arc::new(ScramCredential { salt: b"pepper".to_vec(), iterations: 8192, stored_key, server_key, generation: 9 })
 }
 
 fn token() -> raftsman_metadata::DelegationToken {

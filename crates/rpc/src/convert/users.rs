@@ -26,6 +26,7 @@ pub(super) fn scram_to_pb(
         iterations: credential.iterations,
         stored_key: Bytes::copy_from_slice(&credential.stored_key),
         server_key: Bytes::copy_from_slice(&credential.server_key),
+        generation: credential.generation,
     });
     pb::SetScramCredential { user: user.to_owned(), mechanism: mechanism as i32, credential }
 }
@@ -46,6 +47,7 @@ fn credential_from_pb(credential: &pb::ScramCredential) -> Arc<ScramCredential> 
         iterations: credential.iterations,
         stored_key: credential.stored_key.to_vec(),
         server_key: credential.server_key.to_vec(),
+        generation: credential.generation,
     })
 }
 

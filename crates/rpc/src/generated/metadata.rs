@@ -454,6 +454,9 @@ pub struct ScramCredential {
     pub stored_key: ::prost::bytes::Bytes,
     #[prost(bytes = "bytes", tag = "4")]
     pub server_key: ::prost::bytes::Bytes,
+    /// Changes if the credential is deleted and created again, but not with the password.
+    #[prost(uint64, tag = "5")]
+    pub generation: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DelegationToken {

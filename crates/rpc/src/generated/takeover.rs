@@ -36,6 +36,11 @@ pub struct NodeReport {
     /// Why deletion is suspended according to a broker's log directories. Empty if it is not.
     #[prost(string, tag = "14")]
     pub deletion_suspension: ::prost::alloc::string::String,
+    /// The metadata that a broker had last applied, according to each of its log directories.
+    #[prost(message, repeated, tag = "15")]
+    pub applied_metadata: ::prost::alloc::vec::Vec<
+        super::super::controller::v1::MetadataPosition,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplicaEpoch {

@@ -79,6 +79,7 @@ pub fn scram_credential(
         iterations,
         stored_key: hash(mechanism, &client_key(mechanism, salted_password)),
         server_key: sign(mechanism, salted_password, b"Server Key"),
+        generation: 0,
     }
 }
 

@@ -97,8 +97,10 @@ impl ScramUsers {
         let own = self.own_password(name).filter(|_| !challenge.is_token).map(of_password);
         let stored = credentials.and_then(|credentials| {
             if !challenge.is_token {
-                let credential = Some(StoredCredential::Password { mechanism, user: name.as_str().into() });
-                return Some((credentials.user(mechanism, name)?, Identity { credential, ..Identity::user(name) }));
+                let keys = credentials.user(mechanism, name)?;
+                let user = name.as_str().into();
+                let credential = Some(StoredCredential::Password { mechanism, user, generation: keys.generation });
+                return Some((keys, Identity { credential, ..Identity::user(name) }));
             }
             let token = credentials.token(name)?;
             let identity = Identity {

@@ -71,7 +71,7 @@ fn only_the_right_password_passes() {
             [("user", "pencil", true), ("a=b,c=2C", "pencil", true), ("user", "pen", false), ("bob", "pencil", false)]
         {
             let result = authenticate(ScramAccount::new(mechanism, name, password, false), METADATA);
-            let credential = Some(StoredCredential::Password { mechanism, user: name.into() });
+            let credential = Some(StoredCredential::Password { mechanism, user: name.into(), generation: 0 });
             let expected = if is_right { Ok(Identity { credential, ..Identity::user(name) }) } else { Err(None) };
             assert_eq!(result.map_err(|rejection| rejection.message), expected);
             assert_eq!(verifier().has_password(Mechanism::Scram(mechanism), name, password, METADATA), is_right);
@@ -123,17 +123,22 @@ fn a_token_authenticates_as_its_owner_until_it_expires() {
 fn a_session_depends_on_the_metadata_unless_it_has_the_nodes_own_password() {
     let credential =
         |password| authenticate(ScramAccount::new(Sha512, "node", password, false), METADATA).unwrap().credential;
-    assert_eq!(credential("pencil"), Some(StoredCredential::Password { mechanism: Sha512, user: "node".into() }));
+    assert_eq!(
+        credential("pencil"),
+        Some(StoredCredential::Password { mechanism: Sha512, user: "node".into(), generation: 0 })
+    );
     assert_eq!(credential("of the file"), None);
 }
 
 #[test]
-fn a_credential_is_revoked_if_it_is_gone_or_expires_earlier() {
-    let password = |user: &str| StoredCredential::Password { mechanism: Sha512, user: user.into() };
+fn a_credential_is_revoked_if_it_is_gone_or_recreated_or_expires_earlier() {
+    let password =
+        |user: &str, generation| StoredCredential::Password { mechanism: Sha512, user: user.into(), generation };
     let token = |id: &str, after_ms| StoredCredential::Token { id: id.into(), expires: WallTime(NOW.0 + after_ms) };
     for (credential, expected) in [
-        (password("user"), false),
-        (password("deleted"), true),
+        (password("user", 0), false),
+        (password("user", 1), true),
+        (password("deleted", 0), true),
         (token("valid", 0), false),
         (token("valid", 1), false),
         (token("valid", 2), true),

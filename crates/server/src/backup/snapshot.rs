@@ -8,6 +8,7 @@ use bytes::Bytes;
 use raftsman_metadata::{
     ConfigResource, ConfigResourceType, MetadataEntry, MetadataImage, MetadataRecord, StaticSettings,
 };
+use raftsman_net::SecurityProtocol;
 use raftsman_records::crc32c;
 use raftsman_rpc::metadata::Batch;
 use raftsman_settings::{ConfigKey, TopicConfig};
@@ -15,6 +16,8 @@ use raftsman_tiering::{Bucket, BucketError, SnapshotName};
 use raftsman_types::{BrokerId, ScramCredential};
 
 const FORMAT: [u8; 4] = *b"RSB1";
+/// A key that is stored beside the static topic defaults if a listener requires authentication.
+const REQUIRES_AUTHENTICATION: &str = "raftsman.requires.authentication";
 
 /// A cluster's metadata without its secrets.
 #[derive(Debug)]
@@ -23,6 +26,8 @@ pub struct Snapshot {
     pub image: MetadataImage,
     /// The topic defaults from the static configuration of the broker that took the snapshot.
     pub topic_defaults: StaticSettings,
+    /// Whether any broker listener required authentication.
+    pub requires_authentication: bool,
 }
 
 impl Snapshot {
@@ -40,17 +45,18 @@ fn file_resource() -> ConfigResource {
     ConfigResource::broker(BrokerId::NONE)
 }
 
-pub(super) fn encode(image: &MetadataImage, file: &StaticSettings) -> Bytes {
+pub(super) fn encode(image: &MetadataImage, file: &StaticSettings, requires_authentication: bool) -> Bytes {
     let mut image = image.clone();
     image.deleted_topics.clear();
-    let defaults = file.iter().filter(|(key, _)| TopicConfig::defaulted_by(key).is_some()).map(|(key, value)| {
-        MetadataRecord::SetConfig {
-            resource: file_resource(),
-            key: key.as_str().into(),
-            value: Some(value.as_str().into()),
-        }
-    });
-    let records = image.to_records().filter_map(without_secret).chain(defaults).collect();
+    let store = |key: &str, value: &str| MetadataRecord::SetConfig {
+        resource: file_resource(),
+        key: key.into(),
+        value: Some(value.into()),
+    };
+    let defaults = file.iter().filter(|(key, _)| TopicConfig::defaulted_by(key).is_some());
+    let defaults = defaults.map(|(key, value)| store(key, value));
+    let authentication = requires_authentication.then(|| store(REQUIRES_AUTHENTICATION, "true"));
+    let records = image.to_records().filter_map(without_secret).chain(defaults).chain(authentication).collect();
     let body = Batch::from(&MetadataEntry { base_version: image.version, records }).to_bytes();
     [&FORMAT[..], &crc32c(&body).to_be_bytes(), &body].concat().into()
 }
@@ -73,7 +79,7 @@ fn without_secret(record: MetadataRecord) -> Option<MetadataRecord> {
         MetadataRecord::SetScramCredential { user, mechanism, credential: Some(keys) } => {
             let [salt, stored_key, server_key] =
                 [&keys.salt, &keys.stored_key, &keys.server_key].map(|key| vec![0; key.len()]);
-            let blank = ScramCredential { salt, iterations: keys.iterations, stored_key, server_key };
+            let blank = ScramCredential { salt, iterations: keys.iterations, stored_key, server_key, generation: 0 };
             Some(MetadataRecord::SetScramCredential { user, mechanism, credential: Some(Arc::new(blank)) })
         }
         other => Some(other),
@@ -90,9 +96,13 @@ fn decode(bytes: &Bytes) -> Result<Snapshot, String> {
     let MetadataEntry { base_version, records } = entry.map_err(|error| error.to_string())?;
     let mut image = MetadataImage::from_snapshot(base_version, records);
     let defaults = image.configs.remove(&file_resource()).unwrap_or_default();
-    let topic_defaults: BTreeMap<_, _> =
+    let mut topic_defaults: BTreeMap<_, _> =
         defaults.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect();
-    Ok(Snapshot { image, topic_defaults })
+    // Snapshots before 0.7.0 lack the key, and show only which listeners have SASL.
+    let sasl = [SecurityProtocol::SaslPlaintext, SecurityProtocol::SaslSsl].map(SecurityProtocol::code);
+    let has_sasl = image.brokers.values().flat_map(|it| &it.listeners).any(|it| sasl.contains(&it.security_protocol));
+    let requires_authentication = topic_defaults.remove(REQUIRES_AUTHENTICATION).is_some() || has_sasl;
+    Ok(Snapshot { image, topic_defaults, requires_authentication })
 }
 
 #[cfg(test)]
@@ -108,7 +118,13 @@ mod tests {
             value: Some(value.into()),
         };
         let key = b"secret, of the right size: 32 b.".to_vec();
-        let keys = ScramCredential { salt: key.clone(), iterations: 4096, stored_key: key.clone(), server_key: key };
+        let keys = ScramCredential {
+            salt: key.clone(),
+            iterations: 4096,
+            stored_key: key.clone(),
+            server_key: key,
+            generation: 0,
+        };
         let properties = raftsman_metadata::SourceProperties([("sasl.jaas.config".into(), "secret".into())].into());
         let link = raftsman_metadata::Link {
             id: raftsman_types::Uuid::ZERO,
@@ -133,14 +149,19 @@ mod tests {
             },
         ];
         let file = [("log.cleanup.policy", "compact"), ("remote.storage.secret.key", "secret")];
-        encode(&MetadataImage::from_snapshot(9, records), &file.map(|(key, value)| (key.into(), value.into())).into())
+        encode(
+            &MetadataImage::from_snapshot(9, records),
+            &file.map(|(key, value)| (key.into(), value.into())).into(),
+            true,
+        )
     }
 
     #[test]
     fn a_snapshot_has_the_metadata_and_no_secret() {
         let bytes = encoded();
         assert!(!bytes.windows(6).any(|word| word == b"secret"));
-        let Snapshot { image, topic_defaults } = decode(&bytes).unwrap();
+        let Snapshot { image, topic_defaults, requires_authentication } = decode(&bytes).unwrap();
+        assert!(requires_authentication);
         assert_eq!((image.version, image.scram_users.len(), image.configs.len()), (9, 1, 1));
         assert_eq!(image.config(&ConfigResource::cluster(), "log.retention.ms").map(|value| &**value), Some("7"));
         assert_eq!(topic_defaults, [("log.cleanup.policy".to_owned(), "compact".to_owned())].into());

@@ -118,7 +118,8 @@ impl Uploader<'_> {
             return Ok(());
         }
         let (image, config) = (Arc::clone(image), self.broker.state().config.clone());
-        let bytes = spawn_blocking(move || snapshot::encode(&image, &config.raw)).await?;
+        let requires_authentication = config.listeners.iter().any(|it| it.security.requires_authentication());
+        let bytes = spawn_blocking(move || snapshot::encode(&image, &config.raw, requires_authentication)).await?;
         // Delete immediately before the upload, so that no copier takes the freed space if object storage is full.
         let delay_ms = if deletion.may_delete_objects() { millis(self.remote.delete_delay) } else { i64::MAX };
         let expired = self.ages.expired(generation, delay_ms);

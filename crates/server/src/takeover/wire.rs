@@ -42,6 +42,7 @@ pub(super) fn to_message(report: &Report) -> pb::NodeReport {
         retention_settings: report.retention_settings.clone().into_iter().collect(),
         newer_replicas: newer_replicas.collect(),
         deletion_suspension: report.deletion_suspension.clone().unwrap_or_default(),
+        applied_metadata: report.applied_metadata.iter().copied().map(Into::into).collect(),
     }
 }
 
@@ -72,6 +73,7 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
         retention_settings: message.retention_settings.into_iter().collect(),
         newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
         deletion_suspension: Some(message.deletion_suspension).filter(|reason| !reason.is_empty()),
+        applied_metadata: message.applied_metadata.into_iter().map(Into::into).collect(),
     })
 }
 

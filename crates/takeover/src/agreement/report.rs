@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{MetadataImage, RetentionConflict, StaticSettings};
+use raftsman_metadata::{Ancestry, MetadataImage, MetadataPosition, RetentionConflict, StaticSettings};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
 use crate::findings::MAX_NAMED;
@@ -59,6 +59,8 @@ pub struct Report {
     pub newer_replicas: Vec<ReplicaEpoch>,
     /// In a rollback, why deletion is suspended according to a broker's log directories.
     pub deletion_suspension: Option<String>,
+    /// In a rollback, the metadata that a broker had last applied, according to each of its log directories.
+    pub applied_metadata: Vec<MetadataPosition>,
 }
 
 impl Report {
@@ -91,8 +93,18 @@ impl Report {
             )
         });
         suspension
+            .or_else(|| self.lost_metadata(image))
             .or_else(|| self.shortened_retention(image))
             .or_else(|| jobs_kept_by_file(image, self.node_id, &self.retention_settings))
+    }
+
+    fn lost_metadata(&self, image: &MetadataImage) -> Option<String> {
+        let lost = self.applied_metadata.iter().find(|applied| image.ancestry_of(**applied) != Ancestry::Contained)?;
+        Some(format!(
+            "broker {} has applied metadata version {}, which the controllers have lost, so Kafka could delete its \
+             records: restore the controllers' newest metadata, or start Raftsman and follow `raftsman health`",
+            self.node_id, lost.version
+        ))
     }
 
     /// A rollback converts a dynamic retention setting to milliseconds, and the converted setting then overrides every
@@ -123,6 +135,7 @@ impl Report {
             retention_settings: StaticSettings::new(),
             newer_replicas: Vec::new(),
             deletion_suspension: None,
+            applied_metadata: Vec::new(),
         }
     }
 }

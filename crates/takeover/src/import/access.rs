@@ -87,6 +87,7 @@ fn credential(record: &UserScramCredentialRecord) -> Option<MetadataRecord> {
         iterations: record.iterations.try_into().ok()?,
         stored_key: record.stored_key.to_vec(),
         server_key: record.server_key.to_vec(),
+        generation: 0,
     };
     let (user, mechanism) = (record.name.as_str().into(), ScramMechanism::from_code(record.mechanism)?);
     Some(MetadataRecord::SetScramCredential { user, mechanism, credential: Some(Arc::new(credential)) })

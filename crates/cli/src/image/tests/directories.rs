@@ -28,7 +28,7 @@ fn a_new_node_uses_the_users_volume() {
         (&["directory /bitnami/kafka/config"], OWN),
         (&["volume /var/lib/raftsman", "volume /bitnami"], OWN),
         (&["volume /var/lib/raftsman", "volume /var/lib/kafka/data"], "/var/lib/kafka/data/raftsman"),
-        (&["volume /bitnami", "user 1000"], OWN),
+        (&["volume /bitnami", "user 1000"], "/bitnami/kafka/raftsman"),
         (&["volume /bitnami/kafka", "user 1000"], "/bitnami/kafka/raftsman"),
         (&["volume /data", "KAFKA_LOG_DIR=/data/new"], "/data/new"),
         (&["file /f log.dirs=/nowhere", "run server /f"], OWN),
@@ -84,7 +84,8 @@ fn data_that_is_not_on_the_users_volume_is_reported() {
     let note = "file /bitnami/.raftsman-is-on-another-volume 0a1b";
     check(&[
         (&["volume /data"], &[lost, "To keep it in /data/raftsman,", "!write_note"]),
-        (&["volume /bitnami", "user 1000"], &[lost, "User 1000 cannot write that volume"]),
+        (&["volume /bitnami", "user 1000"], &["require_writable /bitnami/kafka/raftsman .lock", "!warn"]),
+        (&["volume /bitnami", "user 1000", "node /var/lib/raftsman"], &[lost, "User 1000 cannot write that volume"]),
         (&["volume /etc/kafka/secrets", "volume /my-config"], &["!warn"]),
         (
             &["volume /bitnami", "node /var/lib/raftsman"],

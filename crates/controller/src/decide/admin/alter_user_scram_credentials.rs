@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
+use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, has_credential_generations};
 use raftsman_metadata::{MetadataImage, MetadataRecord, Operation, Resource};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::alter_user_scram_credentials::{
@@ -111,7 +111,11 @@ fn upsert(image: &MetadataImage, upsertion: &ScramCredentialUpsertion) -> Change
     } else if user.len().max(upsertion.salt.len()) > MAX_BYTES {
         return unacceptable(&format!("Username and salt must have at most {MAX_BYTES} bytes each"));
     }
-    let credential = scram_credential(mechanism, &upsertion.salted_password, &upsertion.salt, iterations);
+    let mut credential = scram_credential(mechanism, &upsertion.salted_password, &upsertion.salt, iterations);
+    if has_credential_generations(image) {
+        let previous = image.scram_users.get(&(user.clone(), mechanism));
+        credential.generation = previous.map_or(image.version, |previous| previous.generation);
+    }
     let record = MetadataRecord::SetScramCredential { user, mechanism, credential: Some(Arc::new(credential)) };
     if image.check_writable(&record).is_err() {
         let message = format!(

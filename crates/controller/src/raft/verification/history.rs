@@ -7,12 +7,16 @@
 use std::collections::BTreeSet;
 use std::io;
 
+use bytes::Bytes;
+use raftsman_env::task::spawn_blocking;
+use raftsman_metadata::Ancestry;
 use raftsman_rpc::raft::{self as pb, Comparison};
 
 use super::Verification;
 use super::participation::Participation;
 use crate::raft::node::description::{ASK_TIMEOUT, Description};
 use crate::raft::node::log_report::LogReport;
+use crate::raft::storage::snapshot_file;
 use crate::raft::types::LogId;
 use crate::raft::types::convert::{log_id_from_pb, log_id_to_pb};
 
@@ -59,6 +63,21 @@ impl Verification {
             _ => own,
         };
         Ok(compare(own.and_then(|own| own.log_id).as_ref().map(log_id_from_pb), stored, theirs))
+    }
+
+    /// Checks that a leader's snapshot continues this controller's metadata. The logs cannot be compared, because the
+    /// leader has purged its entries, so this compares the histories of active controllers.
+    ///
+    /// # Errors
+    /// This controller is stopping, because the snapshot would replace committed metadata that the quorum has lost.
+    pub(in crate::raft) async fn check_snapshot(&self, bytes: Bytes) -> Result<(), String> {
+        let Some(own) = self.node.feed.image().position() else { return Ok(()) };
+        let compare = move || snapshot_file::decode(&bytes).map(|(_, image)| image.ancestry_of(own));
+        match spawn_blocking(compare).await.map_err(|error| error.to_string())? {
+            Ok(Ancestry::Diverged) => Err(self.stop_diverged("the active controller")),
+            // The state machine reports a snapshot that cannot be decoded.
+            Ok(Ancestry::Contained | Ancestry::Ahead) | Err(_) => Ok(()),
+        }
     }
 
     /// Builds a report on this member's log, including how the log compares with the requester's checkpoint `theirs`.

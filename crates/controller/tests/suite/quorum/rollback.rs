@@ -83,6 +83,31 @@ async fn two_outdated_voters_elect_the_newest_log() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_snapshot_does_not_replace_metadata_that_the_quorum_has_lost() {
+    let mut quorum = Quorum::long_timeout(3).all_started().await;
+    quorum.nodes[..2].iter_mut().for_each(Node::stop);
+    take_snapshot(&quorum.nodes[1]);
+    quorum.start(1);
+    let lost = change_metadata(&quorum, 1).await;
+    // Further entries flush the commit index.
+    change_metadata(&quorum, 2).await;
+    quorum.nodes.iter_mut().for_each(Node::stop);
+    restore_snapshot(&quorum.nodes[1]);
+    let timings = quorum.timings.clone();
+    (quorum.timings.snapshot_after_entries, quorum.timings.entries_kept) = (10, 2);
+    (0..2).for_each(|index| quorum.start(index));
+    for broker_id in 10..50 {
+        change_metadata(&quorum, broker_id).await;
+    }
+    let continued = quorum.nodes[quorum.active().await].health().metadata_version;
+    quorum.timings = timings;
+    quorum.start(2);
+    let health = quorum.nodes[2].until("stopped", |h| h.failure.is_some() || h.metadata_version >= continued).await;
+    assert!(health.failure.is_some_and(|it| it.contains("has a different history")), "version {lost} was replaced");
+}
+
 /// All voters restart at new addresses. They must still elect a leader, although the membership has the old addresses
 /// and only a leader can update it.
 #[tokio::test(flavor = "multi_thread")]
