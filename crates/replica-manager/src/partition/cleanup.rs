@@ -75,13 +75,14 @@ impl Cleanup<'_> {
     }
 
     /// Applies retention. Replicas roll and compact their segments independently, so only the leader advances the log
-    /// start offset that consumers see. A follower on a full disk applies retention itself, because it has stopped
-    /// replicating and so does not receive the leader's log start offset.
+    /// start offset that consumers see. That includes the local start of a tiered log, which consumers see once tiering
+    /// is disabled. A follower on a full disk applies retention itself, because it has stopped replicating and so does
+    /// not receive the leader's log start offset.
     pub fn delete_old_segments(self, partition: &Partition, is_disk_full: bool) -> Result<DeletedSegments, LogError> {
         let log = &self.policy.log;
         // A less compacted follower can exceed `retention.bytes` while its leader does not, and would delete live keys.
         let may_be_larger = log.compact && log.retention_bytes >= 0;
-        let decides = matches!(self.state.role, Role::Leader(_)) || log.is_tiered || (is_disk_full && !may_be_larger);
+        let decides = matches!(self.state.role, Role::Leader(_)) || (is_disk_full && !may_be_larger);
         let upto = if decides { self.state.deletable_upto() } else { self.state.log.log_start_offset() };
         // A tiered log still has its deleted segments in object storage.
         self.state.log.delete_old_segments(upto, self.now, &|end| !log.is_tiered && partition.is_needed(end))

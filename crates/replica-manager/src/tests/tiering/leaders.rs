@@ -45,6 +45,30 @@ fn a_leader_whose_segments_end_elsewhere_copies_only_the_rest() {
     assert_eq!((tiering.remote().bytes, tiering.read(0)), (2 * first, vec![now, now]));
 }
 
+/// Otherwise, once tiering is disabled, the follower's election would delete records that its leader had. If tiering is
+/// then enabled again, they would be a gap after the new remote log.
+#[test]
+fn a_follower_keeps_the_uploaded_records_that_its_leader_has() {
+    let mut tiering = Tiering::start(2, &TIERED[..2]);
+    let earlier = super::now_ms() - 60_000;
+    tiering.write(&[earlier]);
+    // Only broker 1 rolls its segment after the first record, so only broker 1 could delete that record alone.
+    let replica = tiering.manager(1).partition(AT).unwrap();
+    let mut settings = replica.settings_for_copy();
+    settings.log.segment_ms = 1;
+    replica.set_settings(&settings.into());
+    await_condition("it is copied", || tiering.remote().end == 1);
+    tiering.elect(2, &[1, 2]);
+    tiering.write(&[earlier]);
+    tiering.set(&[("remote.copy.lag.ms", "3600000"), ("local.retention.ms", "0")]);
+    await_condition("the follower has the setting", || replica.settings_for_copy().log.retention_ms == 0);
+    replica.apply_retention();
+    tiering.set(&[("remote.storage.enable", "false")]);
+    await_condition("the remote log is removed", || tiering.remote() == RemoteLog::default());
+    tiering.elect(1, &[1, 2]);
+    assert_eq!((tiering.list(-2), tiering.read(0)), (Ok(0), vec![earlier, earlier]));
+}
+
 #[test]
 fn a_replaced_broker_copies_only_the_local_tail() {
     let mut tiering = Tiering::start(2, &TIERED);

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use raftsman_client::{ConfigChange, ConfigResource, ElectionType, OffsetAt, ResourceKind};
 use raftsman_env::time::sleep;
-use raftsman_sim_env::{choose, for_each_seed, millis, network};
+use raftsman_sim_env::{choose, for_each_seed, millis, network, one_in};
 
 use crate::cluster::object_store::{Availability, ObjectStore};
 use crate::cluster::{CONTROLLER_PORT, Cluster, Layout, host_of};
@@ -175,7 +175,18 @@ fn tiering_can_be_disabled_and_enabled_again() {
         admin.alter_configs(&topic, &tiering(false)).await.unwrap();
         remote.expect_removal().await;
         remote.expect_no_orphans().await;
+        // Followers have other segment boundaries, but their elections must neither move the start nor leave a gap.
+        let starts = log.check_starts(&cluster).await;
+        if one_in(2) {
+            cluster.move_leaders(&log.partitions(), choose(&cluster.brokers())).await;
+        }
         admin.alter_configs(&topic, &tiering(true)).await.unwrap();
+        for id in cluster.brokers() {
+            sleep(millis(0..300)).await;
+            cluster.move_leaders(&log.partitions(), id).await;
+            assert_eq!(log.check_starts(&cluster).await, starts, "node {id} has another log start offset");
+            log.verify(&cluster).await;
+        }
         log.resume(&mut cluster);
         finish(&cluster, log, &remote).await;
     });

@@ -35,9 +35,6 @@ struct Observed {
     log: Option<Arc<RemoteLog>>,
     /// The highest version of the remote log, which outlasts its removal.
     version: u64,
-    /// The highest end of any remote log. If tiering is disabled and enabled again, the new remote log begins at the
-    /// leader's start, although a follower may have deleted more of what the old one had.
-    uploaded_until: i64,
     uploaded_manifests: u64,
     /// The objects that the committed manifest needs.
     needed: BTreeSet<String>,
@@ -122,10 +119,7 @@ impl Observer {
             // Listing the disks is slow.
             if let Some(log) = partition.log.as_ref().filter(|log| log.usage == RemoteLogUse::Tiered && one_in(8)) {
                 let start = self.disks.iter().filter_map(|disk| segments(disk, &partition.name).first().copied()).max();
-                assert!(
-                    start <= Some(partition.uploaded_until),
-                    "a replica starts at {start:?}, after the end of {log:?}"
-                );
+                assert!(start <= Some(log.next_offset()), "a replica starts at {start:?}, after the end of {log:?}");
             }
         }
     }
@@ -141,7 +135,6 @@ impl Observed {
             leader_epoch: LeaderEpoch::NONE,
             log: None,
             version: 0,
-            uploaded_until: 0,
             uploaded_manifests: 0,
             needed: BTreeSet::new(),
             retired: BTreeMap::new(),
@@ -165,7 +158,6 @@ impl Observed {
                 self.retired.extend(self.needed.difference(&needed).map(|key| (key.clone(), uptime())));
             }
             self.version = log.as_ref().map_or(self.version, |log| log.version);
-            self.uploaded_until = self.uploaded_until.max(log.as_ref().map_or(0, |log| log.next_offset()));
             self.needed = needed;
             self.log = log;
         }

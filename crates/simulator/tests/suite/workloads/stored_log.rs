@@ -122,6 +122,12 @@ impl StoredLog {
         self.shared.partitions.iter().for_each(|partition| partition.deleted_below.set(i64::MAX));
     }
 
+    /// Returns the log start offsets, and checks that the records below them were due for deletion.
+    pub async fn check_starts(&self, cluster: &Cluster) -> Vec<i64> {
+        let client = cluster.admin();
+        futures::future::join_all(self.shared.partitions.iter().map(|partition| partition.start(&client))).await
+    }
+
     /// Reads the whole topic from its current leaders. Call it after [`StoredLog::stop`]. Returns the number of
     /// committed records that compaction, retention and DeleteRecords have removed.
     pub async fn verify(&self, cluster: &Cluster) -> usize {
