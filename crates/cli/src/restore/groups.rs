@@ -9,7 +9,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{count, say};
 use raftsman_client::{Client, ClientError, OffsetAt, Offsets, SharePosition};
 use raftsman_coordinator::runtime::{Machine, Record as _};
-use raftsman_coordinator::share_state::{self, EpochHistory, ShareState, Stored};
+use raftsman_coordinator::share_state::{self, EpochEnd, EpochHistory, ShareState, Stored};
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::messages::alter_share_group_offsets::FinishedRange;
 use raftsman_protocol::messages::offset_commit_record::{OffsetCommitKey, OffsetCommitValue};
@@ -65,20 +65,15 @@ impl Progress {
     }
 
     /// Drops the group's progress in records that the log had lost before the backup. The restored records keep their
-    /// leader epochs, and `epoch` is higher than all of those epochs. `known` caches the lookups, which groups share.
+    /// leader epochs, and `epoch` is higher than all of those epochs.
     async fn truncate_to_log(
         &mut self,
-        client: &Client,
-        at: &TopicPartition,
         epoch: LeaderEpoch,
-        known: &mut BTreeMap<(TopicPartition, LeaderEpoch), Option<(LeaderEpoch, Offset)>>,
+        mut end_of: impl AsyncFnMut(LeaderEpoch) -> Result<EpochEnd, ClientError>,
     ) -> Result<(), ClientError> {
         let mut comparison = self.history.compare(epoch);
         while let Some(epoch) = comparison.next_epoch() {
-            comparison.observe(match known.entry((at.clone(), epoch)) {
-                Entry::Occupied(entry) => *entry.get(),
-                Entry::Vacant(entry) => *entry.insert(client.epoch_end(at, epoch).await?),
-            });
+            comparison.observe(end_of(epoch).await?);
         }
         self.truncate(comparison.common_end().unwrap_or(Offset::MAX));
         self.history = EpochHistory::of_epoch(epoch);
@@ -144,12 +139,17 @@ async fn offsets_in_backup(
     for (at, end) in restore.client.list_offsets(partitions, OffsetAt::Latest).await {
         ends.extend(end?.map(|end| (at, end)));
     }
-    let mut epoch_ends = BTreeMap::new();
+    // The groups share the lookups.
+    let mut epoch_ends = BTreeMap::<(TopicPartition, LeaderEpoch), EpochEnd>::new();
     for (at, progress) in groups.values_mut().flatten() {
         if let Some(end) = ends.get(at) {
             progress.truncate(end.offset);
             let epoch = LeaderEpoch(end.leader_epoch.unwrap_or(-1));
-            progress.truncate_to_log(&restore.client, at, epoch, &mut epoch_ends).await?;
+            let end_of = async |epoch| match epoch_ends.entry((at.clone(), epoch)) {
+                Entry::Occupied(entry) => Ok(*entry.get()),
+                Entry::Vacant(entry) => Ok(*entry.insert(restore.client.epoch_end(at, epoch).await?)),
+            };
+            progress.truncate_to_log(epoch, end_of).await?;
         }
     }
     Ok(groups)
@@ -243,4 +243,49 @@ async fn commit(client: &Client, kind: Kind, group: &str, mut progress: GroupPro
         Kind::Share => client.write_share_offsets(group, positions.collect(), false).await?,
     }
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+
+    use super::*;
+
+    /// A log is the leader epoch of each record, which with the offset identifies the record.
+    #[test]
+    fn a_restored_offset_is_that_of_the_first_record_that_the_group_has_not_processed() {
+        for seed in 0..500 {
+            let mut rng = StdRng::seed_from_u64(seed);
+            let mut epoch = 0;
+            let mut log = Vec::<i32>::new();
+            let mut processed = Vec::new();
+            for _ in 0..rng.random_range(0..30) {
+                match rng.random_range(0..5) {
+                    0 | 1 => log.extend(vec![epoch; rng.random_range(1..5)]),
+                    2 => processed = log[..rng.random_range(0..=log.len())].to_vec(),
+                    3 => epoch += 1,
+                    _ => {
+                        log.truncate(log.len().saturating_sub(rng.random_range(1..8)));
+                        epoch += 1;
+                    }
+                }
+            }
+            // The backup may lack the newest records.
+            log.truncate(log.len().saturating_sub(rng.random_range(0..3)));
+            let mut progress = Progress::of_consumer_group(&OffsetCommitValue {
+                offset: processed.len() as Offset,
+                leader_epoch: processed.last().copied().unwrap_or(-1),
+                ..Default::default()
+            });
+            let end_of = async |wanted: LeaderEpoch| {
+                let end = log.partition_point(|epoch| *epoch <= wanted.0);
+                Ok(Some((log[..end].last().copied().map_or(wanted, LeaderEpoch), end as Offset)))
+            };
+            progress.truncate_to_log(LeaderEpoch(epoch + 1), end_of).now_or_never().unwrap().unwrap();
+            let common = log.iter().zip(&processed).take_while(|(kept, processed)| kept == processed).count();
+            assert_eq!(progress.offset, common as Offset, "seed {seed}: {processed:?} of {log:?}");
+        }
+    }
 }
