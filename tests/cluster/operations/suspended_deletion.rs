@@ -248,9 +248,7 @@ fn a_leap_of_a_single_node_deletes_nothing_until_it_is_confirmed() {
     leap(&cluster);
     cluster.clocks[0].shift(0);
     leap(&cluster);
-    // A kill could come before the suspension is stored.
-    cluster.node(1).stop(WAIT_TIMEOUT);
-    cluster.node(1).start();
+    cluster.node(1).restart();
     wait_for_health(&cluster.nodes[0], false, &["has leaped ahead"]);
     assert_eq!(values(&cluster), ["a"]);
     resume(&cluster);

@@ -8,7 +8,8 @@
 //! | the object storage has a second writer | `writers` | all nodes | by confirmation |
 //!
 //! Every second, each broker sends its wall-clock time and the deletion suspensions that it knows to the active
-//! controller. The response contains the suspensions of the whole cluster.
+//! controller. The response contains the suspensions of the whole cluster, and the majority's time. The broker passes
+//! that time on to the next active controller, which can then detect a leap during the failover.
 
 mod status;
 mod stored;
@@ -19,7 +20,7 @@ use std::time::Duration;
 
 use raftsman_conditions::Condition;
 use raftsman_env::task::spawn_blocking;
-use raftsman_env::time::{Instant, sleep};
+use raftsman_env::time::{BootInstant, Instant, sleep, timeout_at};
 pub use raftsman_replica_manager::DeletionGuard;
 
 pub use self::status::{Cause, DeletionStatus, Finding};
@@ -36,7 +37,8 @@ const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
 const FIRST_EXCHANGE_INTERVAL: Duration = Duration::from_millis(200);
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The delay between a metadata change and writing the new `MetadataPosition` (which identifies the state of the
-/// metadata) to the log directories. Without the delay, that write would slow down a leader failover.
+/// metadata) to the log directories. Without the delay, that write would slow down a leader failover. A new suspension
+/// is stored immediately.
 const STORE_DELAY: Duration = Duration::from_millis(200);
 const STORE_RETRY: Duration = Duration::from_secs(5);
 
@@ -129,27 +131,40 @@ fn log_changes(logged: &mut Vec<Cause>, findings: &[Finding]) {
 }
 
 /// Sends this broker's wall-clock time and deletion suspensions to the active controller. Merges the cluster's
-/// suspensions from the response into the local status.
+/// suspensions from the response into the local status, and waits until new ones are stored or `timeout` has passed.
 pub(crate) async fn exchange(state: &BrokerState, timeout: Duration) -> Result<(), String> {
     let status = &state.deletion.status;
-    let sent = Instant::now();
-    let reply = state.controller.check_deletion(status.suspensions(), timeout).await.map_err(|it| it.to_string())?;
-    // Ignore a response that is handled long after the timeout. This process must have been paused, so the wall-clock
-    // time in the response is stale.
+    let sent = BootInstant::now();
+    let deadline = Instant::now() + timeout;
+    let (suspensions, majority) = status.suspensions_and_time();
+    let reply = state.controller.check_deletion(suspensions, move || majority.map(|it| it.expected()), timeout).await;
+    let reply = reply.map_err(|error| error.to_string())?;
+    // Ignore a response that is handled long after the timeout. This process must have been paused or asleep, so the
+    // wall-clock time in the response is stale.
     if sent.elapsed() <= 2 * timeout {
         status.take_reply(reply);
     }
+    // A stalled disk must not hold up the exchange with the other brokers.
+    let _ = timeout_at(deadline, status.await_stored()).await;
     Ok(())
 }
 
 async fn store_changes(state: &Arc<BrokerState>) {
+    let status = &state.deletion.status;
     let mut has_failed = false;
     loop {
-        match has_failed {
-            true => sleep(STORE_RETRY).await,
-            false => state.deletion.status.changed().await,
+        let due = async move {
+            match has_failed {
+                true => sleep(STORE_RETRY).await,
+                false => status.changed().await,
+            }
+            sleep(STORE_DELAY).await;
+        };
+        tokio::select! {
+            biased;
+            () = status.raised() => {}
+            () = due => {}
         }
-        sleep(STORE_DELAY).await;
         let stored = store_off_thread(state).await;
         if let (Err(error), false) = (&stored, has_failed) {
             tracing::warn!("cannot store the metadata position, trying again: {error}");

@@ -1,17 +1,18 @@
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::random::random;
 use raftsman_env::sync::{Mutex, RwLock};
-use raftsman_env::time::{Instant, system_time};
+use raftsman_env::time::{BootInstant, Instant, system_time};
 use raftsman_log::fs::FileSystem;
 use raftsman_metadata::{Ancestry, MAX_CLOCK_SKEW_MS, MetadataImage, MetadataPosition, SuspensionCause, Suspensions};
 use raftsman_replica_manager::DeletionGuard;
 use raftsman_rpc::controller::{CheckDeletionReply, ClockSkew, StoredPosition};
 use raftsman_rpc::{suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, WallTime};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::stored;
 
@@ -60,6 +61,10 @@ pub struct DeletionStatus {
     /// serializes the writes.
     stored: Mutex<StoredPosition>,
     changed: Notify,
+    raised: Notify,
+    /// The IDs of the new suspensions that this broker has not yet tried to store. They are in effect, but are not
+    /// reported, because a restart would still forget them.
+    unstored: watch::Sender<BTreeSet<u64>>,
 }
 
 #[derive(Debug, Default)]
@@ -70,8 +75,7 @@ struct State {
     /// The cluster ID and metadata position of the newest metadata image that this broker has seen.
     applied: Option<(String, MetadataPosition)>,
     suspensions: Suspensions,
-    /// The latest wall-clock time that a majority of nodes agreed on, and when this broker received it.
-    majority: Option<(WallTime, Instant)>,
+    majority: Option<MajorityTime>,
     /// Whether the controller's last clock comparison found no majority of nodes whose clocks agree.
     is_split: bool,
     /// Whether the cluster has no other node. `majority` is then only an older reading of the own clock.
@@ -84,8 +88,30 @@ struct State {
 
 impl State {
     fn majority_time(&self) -> Option<WallTime> {
-        let (time, at) = self.majority?;
-        Some(WallTime(time.0.saturating_add(i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX))))
+        self.majority.map(|majority| majority.after(majority.received.elapsed()))
+    }
+}
+
+/// The latest wall-clock time that a majority of nodes agreed on.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MajorityTime {
+    time: WallTime,
+    received: Instant,
+    received_on_boot_clock: BootInstant,
+}
+
+impl MajorityTime {
+    fn new(ms: i64) -> MajorityTime {
+        MajorityTime { time: WallTime(ms), received: Instant::now(), received_on_boot_clock: BootInstant::now() }
+    }
+
+    /// The majority's present time, unless its clocks have leaped. A sleep of this machine is no leap.
+    pub(super) fn expected(self) -> WallTime {
+        self.after(self.received_on_boot_clock.elapsed())
+    }
+
+    fn after(self, elapsed: Duration) -> WallTime {
+        WallTime(self.time.0.saturating_add(i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)))
     }
 }
 
@@ -125,7 +151,7 @@ impl DeletionStatus {
         }
         if let Some(evidence) = evidence {
             let message = format!("the logs of broker {} are newer than the metadata: {evidence}", self.node_id);
-            state.suspensions.raise(random(), SuspensionCause::NewerLogs, &message);
+            self.change_suspensions(&mut state, |it| it.raise(random(), SuspensionCause::NewerLogs, &message));
         }
         let mut nodes = image.brokers.keys().chain(image.controllers.keys()).chain([&position.activation.controller]);
         state.is_alone = nodes.all(|id| *id == self.node_id);
@@ -137,17 +163,23 @@ impl DeletionStatus {
         self.state.read().suspensions.clone()
     }
 
+    /// Returns both together, because the time after a leap must not be passed on without the leap's suspension.
+    pub(super) fn suspensions_and_time(&self) -> (Suspensions, Option<MajorityTime>) {
+        let state = self.state.read();
+        (state.suspensions.clone(), state.majority)
+    }
+
     /// Applies the active controller's response. `reply` is `None` if the controller runs version 0.2.0, which does not
     /// compare clocks. This broker then trusts its own clock.
     pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
         let own = WallTime::from(system_time());
         let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
-        self.change_suspensions(|suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
+        let mut state = self.state.write();
+        self.change_suspensions(&mut state, |suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
         // Until other nodes have sent it their clock readings, a newly elected controller reports neither a majority
         // time nor any clock skews. Keep the previous controller's result until then.
         if reply.majority_time_ms.is_some() || !reply.skews.is_empty() {
-            let mut state = self.state.write();
-            state.majority = reply.majority_time_ms.map(|ms| (WallTime(ms), Instant::now())).or(state.majority);
+            state.majority = reply.majority_time_ms.map(MajorityTime::new).or(state.majority);
             state.is_split = reply.majority_time_ms.is_none();
             state.skews = reply.skews;
         }
@@ -160,7 +192,7 @@ impl DeletionStatus {
     /// Suspends deletion because another cluster with the same ID also writes to the object storage (a second writer).
     /// Does nothing if deletion is already suspended for that cause.
     pub(super) fn suspend_for_second_writer(&self, id: u64, message: &str) {
-        self.change_suspensions(|suspensions| {
+        self.change_suspensions(&mut self.state.write(), |suspensions| {
             if !suspensions.has(SuspensionCause::SecondWriter) {
                 suspensions.raise(id, SuspensionCause::SecondWriter, message);
             }
@@ -173,15 +205,18 @@ impl DeletionStatus {
     }
 
     pub(super) fn confirm_all(&self, marker_ids: Vec<u64>) {
-        self.change_suspensions(|suspensions| suspensions.confirm_all(marker_ids));
+        self.change_suspensions(&mut self.state.write(), |suspensions| suspensions.confirm_all(marker_ids));
     }
 
-    fn change_suspensions(&self, change: impl FnOnce(&mut Suspensions)) {
-        let mut state = self.state.write();
+    fn change_suspensions(&self, state: &mut State, change: impl FnOnce(&mut Suspensions)) {
         let before = state.suspensions.clone();
         change(&mut state.suspensions);
         if state.suspensions != before {
             self.changed.notify_one();
+        }
+        for (id, _) in state.suspensions.0.iter().filter(|(id, it)| it.is_some() && !before.0.contains_key(id)) {
+            self.unstored.send_modify(|unstored| _ = unstored.insert(*id));
+            self.raised.notify_one();
         }
     }
 
@@ -190,9 +225,28 @@ impl DeletionStatus {
         self.changed.notified().await;
     }
 
+    /// Waits until there is a new suspension to store.
+    pub(super) async fn raised(&self) {
+        self.raised.notified().await;
+    }
+
+    /// Waits until [`findings`](Self::findings) includes all suspensions.
+    pub(super) async fn await_stored(&self) {
+        // This fails only if the sender is dropped, which `self` prevents.
+        let _ = self.unstored.subscribe().wait_for(BTreeSet::is_empty).await;
+    }
+
     /// Writes the metadata position and the suspensions to each log directory. Both go into the same file, so that a
-    /// crash cannot keep the new position but lose a suspension.
+    /// crash cannot keep the new position but lose a suspension. New suspensions are reported afterwards even if the
+    /// write has failed, because a full disk must not hide why retention has stopped.
     pub(super) fn store(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
+        let included = self.unstored.borrow().clone();
+        let outcome = self.write(directories);
+        self.unstored.send_modify(|unstored| unstored.retain(|id| !included.contains(id)));
+        outcome
+    }
+
+    fn write(&self, directories: &[(Arc<dyn FileSystem>, PathBuf)]) -> Result<(), String> {
         let mut stored = self.stored.lock();
         let state = self.state.read();
         let Some((cluster_id, position)) = state.applied.clone() else { return Ok(()) };
@@ -223,7 +277,9 @@ impl DeletionStatus {
                 message: format!("the clock of node {node_id} is {seconds} s {side} {effect}"),
             }
         });
-        let others = state.suspensions.unconfirmed().map(|suspension| {
+        let unstored = self.unstored.borrow();
+        let stored = state.suspensions.0.iter().filter(|(id, _)| !unstored.contains(id));
+        let others = stored.filter_map(|(_, suspension)| suspension.as_ref()).map(|suspension| {
             let (cause, remedy) = match suspension.cause {
                 SuspensionCause::NewerLogs => (Cause::NewerLogs, REMEDY_OF_NEWER_LOGS),
                 SuspensionCause::SecondWriter => (Cause::SecondWriter, REMEDY_OF_SECOND_WRITER),
@@ -281,6 +337,7 @@ impl DeletionGuard for DeletionStatus {
 #[cfg(test)]
 mod tests {
     use raftsman_log::StateFile;
+    use raftsman_metadata::ClockLeap;
 
     use super::*;
 
@@ -314,6 +371,22 @@ mod tests {
             status.confirm_all(Vec::new());
             store(&status, &directories);
             assert!(start(&directories, 101, epoch).may_delete());
+        }
+    }
+
+    #[test]
+    fn a_new_suspension_applies_immediately_and_is_reported_after_the_attempt_to_store_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut suspensions = Suspensions::default();
+        suspensions.raise(1, SuspensionCause::ClockLeap(ClockLeap { from: WallTime(0), to: WallTime(DAY_MS) }), "leap");
+        let reply = CheckDeletionReply { suspensions: suspensions_to_pb(&suspensions), ..Default::default() };
+        for (path, is_writable) in [(directory.path().to_owned(), true), (directory.path().join("missing"), false)] {
+            let status = start(&[], 10, 1);
+            status.take_reply(Some(reply.clone()));
+            assert!(!status.may_delete() && status.findings().is_empty());
+            let outcome = status.store(&[(Arc::new(raftsman_log::fs::RealFs::new()), path.clone())]);
+            assert_eq!((outcome.is_ok(), status.findings().len()), (is_writable, 1));
+            assert_eq!(stored::stored_suspension(&[path], "cluster").is_some(), is_writable);
         }
     }
 

@@ -3,11 +3,13 @@
 //! The reference is the active controller's boot clock, so a machine that sleeps takes no leap. A virtual machine that
 //! is paused does take one, because its boot clock stops too. A suspension therefore also ends once it has lasted as
 //! long as the leap.
+//!
+//! A new active controller takes the earlier time from the brokers, which advance it by their own boot clocks.
 
 use std::collections::BTreeSet;
 
 use raftsman_metadata::{ClockLeap, MAX_CLOCK_SKEW_MS, SuspensionCause, Suspensions};
-use raftsman_types::{WallTime, span};
+use raftsman_types::{BrokerId, WallTime, span};
 
 /// Follows the time of the majority of nodes. An *offset* is that time minus the boot clock's, in milliseconds.
 #[derive(Debug, Default)]
@@ -20,6 +22,30 @@ pub(super) struct LeapDetector {
     raised: BTreeSet<u64>,
 }
 
+/// The time that the brokers expect, from the responses of earlier active controllers.
+#[derive(Debug, Default)]
+pub(super) struct ExpectedTime {
+    reporters: BTreeSet<BrokerId>,
+    /// The highest offset that a broker expects. A broker that has received the time after a leap has also received the
+    /// leap's suspension or its confirmation, so a broker with a lower offset is only outdated.
+    pub offset: Option<i64>,
+}
+
+impl ExpectedTime {
+    /// `offset` is `None` if the broker has not received a time since it started, or runs release 0.6.0.
+    pub fn record(&mut self, broker: BrokerId, offset: Option<i64>) {
+        self.reporters.insert(broker);
+        self.offset = self.offset.max(offset);
+    }
+
+    /// Whether the reports so far decide if the majority's `offset` is a leap. One broker that expects this offset is
+    /// enough. Otherwise all `running` brokers must have reported.
+    pub fn is_conclusive(&self, offset: i64, mut running: impl Iterator<Item = BrokerId>) -> bool {
+        self.offset.is_some_and(|expected| offset <= expected.saturating_add_unsigned(MAX_CLOCK_SKEW_MS))
+            || running.all(|broker| self.reporters.contains(&broker))
+    }
+}
+
 /// The ID of a leap's suspension.
 fn id_of(leap: ClockLeap) -> u64 {
     leap.to.0.cast_unsigned().rotate_left(32) ^ leap.from.0.cast_unsigned()
@@ -28,6 +54,11 @@ fn id_of(leap: ClockLeap) -> u64 {
 impl LeapDetector {
     pub fn has_leaped(&self) -> bool {
         self.pending.is_some()
+    }
+
+    /// Treats `offset` as the one from before this detector's observations.
+    pub fn continue_from(&mut self, offset: i64) {
+        self.accepted = Some(self.accepted.map_or(offset, |accepted| accepted.min(offset)));
     }
 
     /// Records the majority's `time` and its `offset`.

@@ -11,7 +11,7 @@ use raftsman_metadata::{MAX_CLOCK_SKEW_MS, MetadataImage, Suspensions, features}
 use raftsman_rpc::{controller as pb, suspensions_from_pb, suspensions_to_pb};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 
-use super::clock_leaps::LeapDetector;
+use super::clock_leaps::{ExpectedTime, LeapDetector};
 
 /// How long a node's clock reading stays valid. Expired readings are still used while a running node's clock disagrees
 /// with the time that a majority last agreed on.
@@ -36,6 +36,8 @@ pub(super) struct DeletionMonitor {
     /// The clock offset, as in `offsets`, that a majority of the nodes last agreed on.
     last_majority: Option<i64>,
     leaps: LeapDetector,
+    /// `None` once `leaps` has taken it over. Until then, no broker gets a time from this controller.
+    expected_time: Option<ExpectedTime>,
     /// The deletion suspensions reported by all brokers, merged. `None` until a broker has reported.
     suspensions: Option<Suspensions>,
 }
@@ -82,6 +84,7 @@ impl DeletionMonitor {
             clocks: Clocks::Unknown,
             last_majority: None,
             leaps: LeapDetector::default(),
+            expected_time: Some(ExpectedTime::default()),
             suspensions: None,
         }
     }
@@ -105,11 +108,14 @@ impl DeletionMonitor {
         image: &MetadataImage,
         request: &pb::CheckDeletionRequest,
     ) -> pb::CheckDeletionReply {
-        let sender = request.sender.iter().map(|sender| BrokerId(sender.broker_id));
+        let sender = request.sender.as_ref().map(|sender| BrokerId(sender.broker_id));
         let registered = sender.filter(|id| image.broker(*id).is_some());
-        self.update(now, own, image, registered.map(|id| (id, WallTime(request.wall_time_ms))));
+        if let Some((expected_time, id)) = self.expected_time.as_mut().zip(registered) {
+            expected_time.record(id, request.expected_time_ms.map(|ms| ms.saturating_sub(millis(now))));
+        }
+        self.suspensions.get_or_insert_default().merge(suspensions_from_pb(&request.suspensions));
+        self.update(now, own, image, registered.into_iter().map(|id| (id, WallTime(request.wall_time_ms))));
         let suspensions = self.suspensions.get_or_insert_default();
-        suspensions.merge(suspensions_from_pb(&request.suspensions));
         if let Clocks::Majority(offset) = self.clocks {
             self.leaps.update(suspensions, WallTime(offset.saturating_add(millis(now))), offset);
         }
@@ -151,13 +157,26 @@ impl DeletionMonitor {
         self.clocks = compare(self.offsets.values().map(|(offset, _)| *offset).collect(), expected);
         let Clocks::Majority(offset) = self.clocks else { return };
         self.last_majority = Some(offset);
-        self.leaps.observe(WallTime(offset.saturating_add(millis(now))), offset);
-        // At first, a majority of all nodes must agree on the time, including nodes that have not reported. That has
-        // now happened, so from now on a majority of the running nodes is enough. Relax the rule only once a broker has
-        // reported. Before that, the metadata log may not be replayed yet, so `expected` may omit the brokers.
+        // Until a broker has reported, the metadata log may not be replayed yet, so `image` may omit the brokers.
         if self.suspensions.is_some() {
-            self.waits_until = now;
+            self.end_waiting(now, image, offset);
         }
+        self.leaps.observe(WallTime(offset.saturating_add(millis(now))), offset);
+    }
+
+    /// Called when a majority agrees on `offset`. A new controller withholds that time until it knows which time the
+    /// brokers expect, because the clocks may have leaped during the failover. From then on, a majority of the running
+    /// nodes is enough.
+    fn end_waiting(&mut self, now: MonotonicTime, image: &MetadataImage, offset: i64) {
+        let running = reporting_brokers(image).filter(|id| image.is_active(*id));
+        if now < self.waits_until && self.expected_time.as_ref().is_some_and(|it| !it.is_conclusive(offset, running)) {
+            self.clocks = Clocks::Unknown;
+            return;
+        }
+        if let Some(expected) = self.expected_time.take().and_then(|it| it.offset) {
+            self.leaps.continue_from(expected);
+        }
+        self.waits_until = now;
     }
 
     fn majority_time(&self, now: MonotonicTime) -> Option<WallTime> {
@@ -201,6 +220,9 @@ fn reporting_brokers(image: &MetadataImage) -> impl Iterator<Item = BrokerId> {
 
 #[cfg(test)]
 mod tests {
+    use raftsman_metadata::{BrokerRegistration, BrokerState, Durability};
+    use raftsman_types::{BrokerEpoch, IncarnationId};
+
     use super::*;
 
     const DAY: i64 = 86_400_000;
@@ -281,6 +303,62 @@ mod tests {
             let is_clear = suspensions_from_pb(&reply.suspensions).unconfirmed().next().is_none();
             assert_eq!((reply.majority_time_ms, is_clear), (Some(clocks.1.0), is_right));
             assert_eq!(monitor.may_expire(clocks, &image), is_right);
+        }
+    }
+
+    /// Brokers 1 and 2 are running, and broker 3 is fenced.
+    fn image_with_brokers() -> MetadataImage {
+        let mut image = MetadataImage::default();
+        for (id, state) in [(1, BrokerState::Unfenced), (2, BrokerState::Unfenced), (3, BrokerState::Fenced)] {
+            let registration = BrokerRegistration {
+                id: BrokerId(id),
+                broker_epoch: BrokerEpoch(1),
+                incarnation: IncarnationId::ZERO,
+                listeners: Vec::new(),
+                inter_broker_listener: "".into(),
+                rack: None,
+                directories: Vec::new(),
+                offline_directories: Vec::new(),
+                state,
+                features: vec![(features::RAFTSMAN_METADATA_VERSION.into(), 0, 4)],
+                boot_id: "".into(),
+                log_durability: Durability::Flushed,
+                is_cordoned: false,
+            };
+            image.brokers.insert(BrokerId(id), registration.into());
+        }
+        image
+    }
+
+    #[test]
+    fn a_new_controller_compares_the_time_with_the_one_that_the_brokers_expect() {
+        let (waits, deletes, suspends) = (None, Some(false), Some(true));
+        // All clocks show day 30. Each report has a broker, the day that it expects, and the response.
+        let cases: [(&str, &[_]); 6] = [
+            ("no leap", &[(1, Some(30), deletes)]),
+            ("a leap", &[(1, Some(1), waits), (2, Some(1), suspends), (1, Some(30), suspends)]),
+            ("a leap and a restart", &[(1, None, waits), (2, Some(1), suspends)]),
+            ("a broker has missed a confirmed leap", &[(1, Some(1), waits), (2, Some(30), deletes)]),
+            ("release 0.6.0, or a full restart", &[(1, None, waits), (2, None, deletes), (3, Some(1), deletes)]),
+            ("the clocks were set back", &[(1, Some(60), deletes)]),
+        ];
+        let (image, now) = (image_with_brokers(), MonotonicTime::from_millis(10));
+        let clocks = (now, WallTime(30 * DAY));
+        for (case, reports) in cases {
+            let mut monitor = DeletionMonitor::new(BrokerId(1), now);
+            monitor.record_voter_clocks(clocks, &image, &[2, 3].map(|id| (BrokerId(id), Some(clocks.1))).into());
+            for &(broker_id, expected_day, response) in reports {
+                let request = pb::CheckDeletionRequest {
+                    sender: Some(pb::Sender { broker_id, ..Default::default() }),
+                    wall_time_ms: 30 * DAY,
+                    suspensions: Vec::new(),
+                    expected_time_ms: expected_day.map(|day| day * DAY),
+                };
+                let reply = monitor.check(clocks, &image, &request);
+                let is_suspended = suspensions_from_pb(&reply.suspensions).unconfirmed().next().is_some();
+                assert_eq!(reply.majority_time_ms.map(|_| is_suspended), response, "{case}: broker {broker_id}");
+                assert_eq!(monitor.may_expire(clocks, &image), response == deletes, "{case}: broker {broker_id}");
+            }
         }
     }
 }

@@ -281,6 +281,9 @@ pub struct CheckDeletionRequest {
     pub wall_time_ms: i64,
     #[prost(message, repeated, tag = "3")]
     pub suspensions: ::prost::alloc::vec::Vec<Suspension>,
+    /// The last majority_time_ms that the broker has received, advanced by its boot clock.
+    #[prost(int64, optional, tag = "4")]
+    pub expected_time_ms: ::core::option::Option<i64>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CheckDeletionReply {

@@ -220,19 +220,24 @@ impl ControllerClient {
         .await
     }
 
-    /// Sends the active controller this broker's wall-clock time and its reasons for suspending data deletion. Returns
-    /// the response, or `None` if the controller runs release 0.2.0, which lacks this request.
+    /// Sends the active controller this broker's wall-clock time, the time that it expects, and its reasons for
+    /// suspending data deletion. Returns the response, or `None` if the controller runs release 0.2.0, which lacks this
+    /// request.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
+        expected_time: impl Fn() -> Option<WallTime> + Send + Sync + 'static,
         timeout: Duration,
     ) -> Result<Option<CheckDeletionReply>, ControllerError> {
         let sender = Some(self.sender());
         let suspensions = suspensions_to_pb(&suspensions);
         self.call(timeout, Repeat::Idempotent, move |mut rpc| {
-            let wall_time_ms = WallTime::from(system_time()).0;
-            let request =
-                CheckDeletionRequest { sender: sender.clone(), wall_time_ms, suspensions: suspensions.clone() };
+            let request = CheckDeletionRequest {
+                sender: sender.clone(),
+                wall_time_ms: WallTime::from(system_time()).0,
+                suspensions: suspensions.clone(),
+                expected_time_ms: expected_time().map(|time| time.0),
+            };
             async move {
                 match rpc.check_deletion(request).await {
                     Err(status) if status.code() == Code::Unimplemented => {

@@ -1,11 +1,10 @@
 //! Compaction, retention and DeleteRecords on the brokers' own disks.
 
-use raftsman_client::OffsetAt;
 use raftsman_env::random::random_range;
 use raftsman_env::time::sleep;
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::MemoryFs;
-use raftsman_sim_env::{choose, for_each_seed, millis};
+use raftsman_sim_env::{choose, for_each_seed, millis, one_in};
 use raftsman_types::LeaderEpoch;
 
 use crate::cluster::replicas::{segment_files, segments};
@@ -59,6 +58,27 @@ fn retention_and_delete_records_remove_only_what_is_due() {
     });
 }
 
+/// Sets all wall clocks. With `has_failover`, the active controller stops before it can notice that.
+async fn set_clocks(cluster: &mut Cluster, offset_ms: i64, has_failover: bool) {
+    let (active, _) = cluster.image().controller.unwrap();
+    if has_failover {
+        cluster.node(active.0).kill();
+    }
+    for id in cluster.ids() {
+        cluster.node(id).process().into_iter().for_each(|process| process.set_wall_clock_offset(offset_ms));
+        if !has_failover {
+            sleep(millis(0..choose(&[10, 2000]))).await;
+        }
+    }
+    if has_failover {
+        sleep(millis(0..choose(&[10, 4000]))).await;
+        cluster.node(active.0).start();
+        cluster.node(active.0).process().unwrap().set_wall_clock_offset(offset_ms);
+        cluster.expect_recovery().await;
+    }
+    sleep(millis(3000..5000)).await;
+}
+
 #[test]
 #[ignore = "slow"]
 fn clocks_that_leap_ahead_expire_nothing_and_retention_resumes_when_they_return() {
@@ -66,15 +86,12 @@ fn clocks_that_leap_ahead_expire_nothing_and_retention_resumes_when_they_return(
         let (mut cluster, log) = start(Layout::random(), &[("segment.ms", "500"), ("retention.ms", "20000")]).await;
         sleep(millis(3000..5000)).await;
         let leap_ms = random_range(600_000..3_000_000_000);
-        for offset_ms in [leap_ms, 0] {
-            for id in cluster.ids() {
-                cluster.node(id).process().unwrap().set_wall_clock_offset(offset_ms);
-                sleep(millis(0..choose(&[10, 2000]))).await;
-            }
-            sleep(millis(2000..4000)).await;
-            let starts = cluster.admin().list_offsets(log.partitions(), OffsetAt::Earliest).await;
-            let has_expired = starts.into_values().any(|start| start.unwrap().unwrap().offset > 0);
-            assert!(offset_ms == 0 || !has_expired, "records expired after a leap of {leap_ms} ms");
+        // The active controller fails at one of the two leaps, and may fail when the clocks return.
+        let fails_first = one_in(2);
+        for has_failover in [fails_first, !fails_first] {
+            set_clocks(&mut cluster, leap_ms, has_failover).await;
+            log.check_starts(&cluster).await;
+            set_clocks(&mut cluster, 0, one_in(3)).await;
         }
         sleep(millis(20_000..21_000)).await;
         verify_replicas(&cluster, log).await;
