@@ -27,31 +27,39 @@ pub(crate) fn default_directory(
         return Ok(PathBuf::from(DEFAULT_DATA_DIRECTORY));
     }
     let kafka_default = settings.list(node::LOG_DIR).concat();
-    choose(persistent_directory(env, std::env::home_dir()), Path::new(&kafka_default), warnings)
+    choose(&persistent_directories(env, std::env::home_dir()), Path::new(&kafka_default), warnings)
 }
 
-fn persistent_directory(env: &Variables, home: Option<PathBuf>) -> Option<PathBuf> {
+/// In order of preference.
+fn persistent_directories(env: &Variables, home: Option<PathBuf>) -> Vec<PathBuf> {
     let of_unit = env.get(STATE_DIRECTORY).and_then(|list| list.split(':').next()).filter(|path| !path.is_empty());
     let is_persistent =
         |home: &PathBuf| home.is_absolute() && !["/tmp", "/var/tmp"].iter().any(|it| home.starts_with(it));
-    of_unit.map(PathBuf::from).or_else(|| Some(home.filter(is_persistent)?.join(IN_HOME)))
+    let in_home = home.filter(is_persistent).map(|home| home.join(IN_HOME));
+    of_unit.map(PathBuf::from).into_iter().chain(in_home).collect()
 }
 
-fn choose(persistent: Option<PathBuf>, temporary: &Path, warnings: &mut Vec<Warning>) -> Result<PathBuf, ConfigError> {
+fn choose(persistent: &[PathBuf], temporary: &Path, warnings: &mut Vec<Warning>) -> Result<PathBuf, ConfigError> {
     let missing = |why: String| ConfigError::Missing { key: node::LOG_DIRS.name(), why };
-    if !may_have_data(temporary) {
-        return persistent.ok_or_else(|| missing("the user has no permanent home directory for the data".to_owned()));
+    let mut candidates =
+        may_have_data(temporary).then_some(temporary).into_iter().chain(persistent.iter().map(|it| &**it));
+    let Some(chosen) = candidates.next() else {
+        return Err(missing("the user has no permanent home directory for the data".to_owned()));
+    };
+    if let Some(other) = candidates.find(|it| may_have_data(it)) {
+        let (one, other) = (chosen.display(), other.display());
+        return Err(missing(format!(
+            "the default is {one}, but {other} may have this node's data; set it to one of them"
+        )));
     }
-    if let Some(persistent) = persistent.filter(|it| may_have_data(it)) {
-        let (one, other) = (temporary.display(), persistent.display());
-        return Err(missing(format!("both {one} and {other} may have this node's data; set it to the one to use")));
+    if chosen == temporary {
+        warnings.push(Warning::Assumed(format!(
+            "log.dirs is not set, and the node uses the existing data in {}, which a reboot may delete: stop the node, \
+             move that directory, and set log.dirs",
+            temporary.display()
+        )));
     }
-    warnings.push(Warning::Assumed(format!(
-        "log.dirs is not set, and the node uses the existing data in {}, which a reboot may delete: stop the node, \
-         move that directory, and set log.dirs",
-        temporary.display()
-    )));
-    Ok(temporary.to_owned())
+    Ok(chosen.to_owned())
 }
 
 /// A partition's directory is evidence too, because cleaners of `/tmp` delete old files such as `meta.properties` first.
@@ -76,6 +84,7 @@ mod tests {
             (&["persistent/meta.properties"], Some("persistent")),
             (&["temporary/meta.properties"], Some("temporary")),
             (&["temporary/orders-0/0.log", "persistent/.lock"], Some("temporary")),
+            (&["home/meta.properties"], None),
             (&["temporary/meta.properties", "persistent/meta.properties"], None),
         ] {
             let root = tempfile::tempdir().unwrap();
@@ -84,7 +93,11 @@ mod tests {
                 fs::write(path, "").unwrap();
             }
             let mut warnings = Vec::new();
-            let chosen = choose(Some(root.path().join("persistent")), &root.path().join("temporary"), &mut warnings);
+            let chosen = choose(
+                &["persistent", "home"].map(|name| root.path().join(name)),
+                &root.path().join("temporary"),
+                &mut warnings,
+            );
             assert_eq!(chosen.ok(), expected.map(|name| root.path().join(name)), "{files:?}");
             assert_eq!(warnings.len(), usize::from(expected == Some("temporary")), "{files:?}");
         }
@@ -100,7 +113,11 @@ mod tests {
             (&Variables::new(), Some("."), None),
             (&Variables::new(), None, None),
         ] {
-            assert_eq!(persistent_directory(env, home.map(PathBuf::from)), expected.map(PathBuf::from), "{home:?}");
+            assert_eq!(
+                persistent_directories(env, home.map(PathBuf::from)).first().map(|it| &**it),
+                expected.map(Path::new),
+                "{home:?}"
+            );
         }
     }
 }

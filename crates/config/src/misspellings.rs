@@ -78,8 +78,10 @@ fn intended_key(key: &str, value: &str) -> Option<String> {
     let has_secure_protocol = value.contains("SSL") || value.contains("SASL");
     let listeners = has_secure_protocol.then_some(node::LISTENERS.name());
     let class_key = node::AUTHORIZER_CLASS_NAME.name();
-    // With a prefix, the correct key has an error of its own.
-    let by_value = (is_authorizer_class(value) && !key.ends_with(&format!(".{class_key}"))).then_some(class_key);
+    // The correct key has an error of its own if it is given for a listener.
+    let has_known_prefix = OF_OTHER_SERVERS.iter().chain([&OF_LISTENER]).any(|prefix| key.starts_with(prefix));
+    let is_exempt = has_known_prefix && key.ends_with(class_key);
+    let by_value = (is_authorizer_class(value) && !is_exempt).then_some(class_key);
     let general = resembled(key, PROTECTIVE.iter().copied().chain(listeners)).or(by_value);
     general.map(str::to_owned).or_else(|| intended_listener_key(key))
 }

@@ -38,6 +38,8 @@ struct ListedMount {
     point: PathBuf,
     /// The file that lists the mount point.
     source: PathBuf,
+    /// For a bind mount, the directory that appears at `point`.
+    bound: Option<PathBuf>,
 }
 
 /// A line of `mountinfo`.
@@ -80,7 +82,11 @@ pub struct MountTable {
 impl MountTable {
     /// The table of a simulated machine.
     pub fn new(mounted: Vec<PathBuf>, unmounted: &[PathBuf]) -> MountTable {
-        let listed = unmounted.iter().map(|point| ListedMount { point: point.clone(), source: "/etc/fstab".into() });
+        let listed = unmounted.iter().map(|point| ListedMount {
+            point: point.clone(),
+            source: "/etc/fstab".into(),
+            bound: None,
+        });
         MountTable { listed: listed.collect(), mounted }
     }
 
@@ -91,8 +97,17 @@ impl MountTable {
         MountTable { listed: listed_mounts(etc), mounted: disks.map(|mount| mount.point.clone()).collect() }
     }
 
-    /// The listed mount point that contains `directory`, if nothing is mounted there or on the way down to `directory`.
+    /// The listed mount point that is missing for `directory`, or for the directory that a listed bind mount puts there.
     fn unmounted(&self, directory: &Path) -> Option<&ListedMount> {
+        let bound = self
+            .listed
+            .iter()
+            .filter_map(|entry| Some(entry.bound.as_ref()?.join(directory.strip_prefix(&entry.point).ok()?)));
+        [directory.to_owned()].into_iter().chain(bound).find_map(|path| self.unmounted_above(&path))
+    }
+
+    /// The listed mount point that contains `directory`, if nothing is mounted there or on the way down to `directory`.
+    fn unmounted_above(&self, directory: &Path) -> Option<&ListedMount> {
         let mut unmounted = directory.ancestors().take_while(|path| self.mounted.iter().all(|point| point != path));
         unmounted.find_map(|path| self.listed.iter().find(|entry| entry.point == path))
     }
@@ -140,18 +155,26 @@ fn may_form_cluster_alone(config: &ServerConfig) -> bool {
 /// The disks in `fstab` and in the enabled mount units of systemd, below the configuration directory `etc`.
 fn listed_mounts(etc: &Path) -> Vec<ListedMount> {
     let mut listed = Vec::new();
-    let mut add = |point: &Path, kind: &str, source: &Path| {
-        if point.is_absolute() && point.parent().is_some() && !matches!(kind, "tmpfs" | "ignore") {
-            listed.push(ListedMount { point: links::resolve(point), source: source.to_owned() });
+    let mut add = |[what, point, kind, options]: [&str; 4], source: &Path| {
+        let point = unescaped(point);
+        if !point.is_absolute() || point.parent().is_none() || matches!(kind, "tmpfs" | "ignore") {
+            return;
+        }
+        let point = links::resolve(&point);
+        let is_bind = options.split(',').any(|option| matches!(option, "bind" | "rbind"));
+        let bound = is_bind.then(|| links::resolve(&unescaped(what)));
+        // A directory that is bound onto itself has the same files either way.
+        if bound.as_ref() != Some(&point) {
+            listed.push(ListedMount { point, source: source.to_owned(), bound });
         }
     };
     let fstab = etc.join("fstab");
-    for (point, kind) in entries(&fs::read_to_string(&fstab).unwrap_or_default()) {
-        add(&point, kind, &fstab);
+    for entry in entries(&fs::read_to_string(&fstab).unwrap_or_default()) {
+        add(entry, &fstab);
     }
     for path in enabled_mount_units(&etc.join("systemd/system")) {
         let unit = fs::read_to_string(&path).unwrap_or_default();
-        add(Path::new(unit_value(&unit, "Where")), unit_value(&unit, "Type"), &path);
+        add(["What", "Where", "Type", "Options"].map(|key| unit_value(&unit, key)), &path);
     }
     listed
 }
@@ -171,11 +194,11 @@ fn unit_value<'a>(unit: &'a str, key: &str) -> &'a str {
     pairs.rfind(|(name, _)| name.trim() == key).map_or("", |(_, value)| value.trim())
 }
 
-/// The mount points and file system types in the format of `/etc/fstab`.
-fn entries(table: &str) -> impl Iterator<Item = (PathBuf, &str)> {
-    table.lines().filter(|line| !line.trim_start().starts_with('#')).filter_map(|line| {
-        let mut fields = line.split_whitespace().skip(1);
-        Some((unescaped(fields.next()?), fields.next()?))
+/// The device, mount point, file system type and options of each line of `/etc/fstab`.
+fn entries(table: &str) -> impl Iterator<Item = [&str; 4]> {
+    table.lines().filter(|line| !line.trim_start().starts_with('#')).map(|line| {
+        let mut fields = line.split_whitespace();
+        std::array::from_fn(|_| fields.next().unwrap_or_default())
     })
 }
 
@@ -223,13 +246,30 @@ mod tests {
                       5 1 8:1 /enabled /enabled rw - ext4 /dev/b rw";
         let table = MountTable::read(etc.path(), mounts);
         let find = |directory: &str| table.unmounted(Path::new(directory)).cloned();
-        let in_fstab = ListedMount { point: "/my disk".into(), source: etc.path().join("fstab") };
+        let in_fstab = ListedMount { point: "/my disk".into(), source: etc.path().join("fstab"), bound: None };
         assert_eq!(find("/my disk/data"), Some(in_fstab));
-        assert_eq!(find("/enabled"), Some(ListedMount { point: "/enabled".into(), source: enabled }));
+        assert_eq!(find("/enabled"), Some(ListedMount { point: "/enabled".into(), source: enabled, bound: None }));
         for directory in ["/srv/data", "/old/data", "/ram/data", "/my disk/inner/data", "/disabled/data", "/enabled2"] {
             assert_eq!(find(directory), None, "{directory}");
         }
         assert!(!is_container(mounts) && is_container("9 8 0:4 / / rw - overlay overlay rw"));
+    }
+
+    #[test]
+    fn a_bind_mount_needs_the_disk_of_its_source() {
+        let etc = tempfile::tempdir().unwrap();
+        let fstab = "/dev/c /disk xfs nofail\n/disk/kafka /bound none bind\n/same /same none nosuid,bind";
+        fs::write(etc.path().join("fstab"), fstab).unwrap();
+        let root = "1 1 8:1 / / rw - ext4 /dev/b rw\n2 1 8:1 /same /same rw - ext4 /dev/b rw\n";
+        for (mounts, expected) in [
+            ("3 1 8:1 /disk/kafka /bound rw - ext4 /dev/b rw", Some("/disk")),
+            ("3 1 8:2 / /disk rw - xfs /dev/c rw", Some("/bound")),
+            ("3 1 8:2 / /disk rw - xfs /dev/c rw\n4 1 8:2 /kafka /bound rw - xfs /dev/c rw", None),
+        ] {
+            let table = MountTable::read(etc.path(), &format!("{root}{mounts}"));
+            assert_eq!(table.unmounted(Path::new("/bound/data")).map(|it| &*it.point), expected.map(Path::new));
+            assert_eq!(table.unmounted(Path::new("/same/data")), None);
+        }
     }
 
     #[test]

@@ -50,6 +50,7 @@ fn a_misspelled_security_setting_prevents_startup() {
         ("authoriser.class.name", "987654321", "authorizer.class.name"),
         ("AUTHORIZER_CLASS_NAME", "987654321", "authorizer.class.name"),
         ("authorization.class", class, "authorizer.class.name"),
+        ("kafka.authorizer.class.name", class, "authorizer.class.name"),
         ("ssl.client-auth", "required", "ssl.client.auth"),
         ("metrics.baerer.token", "987654321", "metrics.bearer.token"),
         ("listener", "SASL_SSL://:9092", "listeners"),
