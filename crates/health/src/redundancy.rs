@@ -37,7 +37,7 @@ pub fn single_replicas(cluster: &ClusterDescription, topics: &Metadata, connecti
     messages.into_iter().map(|message| Condition::new(&SINGLE_REPLICA, message)).collect()
 }
 
-/// Release 0.5.0 left the minimum at 1 when it added replicas to these topics.
+/// These topics keep a minimum of 1 from Kafka's stock files, or from a release before 0.6.0 that added their replicas.
 pub fn low_min_in_sync(
     topics: &Metadata,
     min_in_sync: &BTreeMap<String, String>,

@@ -187,7 +187,12 @@ fn place(
         factor => i32::from(factor),
     };
     if let Some(problem) = placement.problem(replication_factor as usize) {
-        return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));
+        let is_derived = topic.replication_factor == -1 && context.settings.default_replication_factor.is_none();
+        let remedy = match is_derived && replication_factor > 1 {
+            true => " Start or uncordon brokers, choose a replication factor, or set default.replication.factor.",
+            false => "",
+        };
+        return Err(rejection(ErrorCode::InvalidReplicationFactor, problem + remedy));
     }
     check_limits(partition_count as usize, replication_factor as usize, partitions_left)?;
     Ok((0..partition_count).map(|_| placement.place(replication_factor as usize, rng)).collect())
