@@ -90,6 +90,30 @@ fn a_queue_keeps_its_records_without_a_backoff_and_after_a_rollback_to_kafka() {
 }
 
 #[test]
+fn jobs_in_the_second_topic_of_a_queue_block_a_rollback_to_kafka_until_they_are_kept() {
+    let (mut cluster, side) = start(&options(1, &[]));
+    side.run("queues create jobs -p 1");
+    for (group, topic) in [("jobs", "urgent"), ("plain", "other")] {
+        side.create_topic(topic, 1, &[]);
+        side.run(&format!(
+            "kafka-share-groups --reset-offsets --group {group} --topic {topic} --to-earliest --execute"
+        ));
+    }
+    let node = cluster.node(1);
+    node.stop(WAIT_TIMEOUT);
+    node.start_command(&["takeover", "--back"]);
+    assert!(!node.wait_for_exit(WAIT_TIMEOUT).success(), "{}", node.output());
+    node.wait_for_line(&["Kafka would delete the unfinished jobs and dead letters of urgent:"]);
+
+    cluster.start_nodes();
+    side.run("topics alter urgent -c retention.ms=-1 --yes");
+    let node = cluster.node(1);
+    node.stop(WAIT_TIMEOUT);
+    node.start_command(&["takeover", "--back"]);
+    assert!(node.wait_for_exit(WAIT_TIMEOUT).success(), "{}", node.output());
+}
+
+#[test]
 fn a_restore_keeps_expired_records_for_their_retention_time_and_jobs_until_they_are_finished() {
     let (_directory, url) = directory_bucket();
     let settings = |check_interval_ms| {

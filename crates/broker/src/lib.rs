@@ -30,5 +30,5 @@ pub mod telemetry;
 
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};
 pub use config::BrokerConfig;
-pub use deletion::{stored_suspension, suspend_deletion};
+pub use deletion::{applied_metadata, stored_suspension, suspend_deletion};
 pub use raftsman_replica_manager::MIN_HUNG_TIME;

@@ -13,7 +13,7 @@ use raftsman_settings::{ConfigKey, GroupSettings, Origin, TopicConfig, group, no
 use raftsman_types::{BrokerId, LeaderEpoch, TopicId, WallTime};
 
 use crate::Findings;
-use crate::kept_records::{kept_topics, report_unbound_groups};
+use crate::kept_records::kept_topics;
 use crate::kraft::{KafkaRecord, Position, Voter, level, write_snapshot};
 use crate::topic_defaults::{convert_for_kafka, inherited_retention};
 
@@ -66,7 +66,6 @@ pub fn export(image: &MetadataImage, options: ExportOptions<'_>) -> Result<Expor
     let metadata_version = metadata_version(image, options.may_upgrade, &mut findings);
     findings.obstacles.extend(topics_in_bucket(image).into_iter().chain(cluster_links(image)));
     findings.obstacles.extend(postponed_deliveries(image));
-    report_unbound_groups(image, &mut findings);
     report_group_acls(image, &mut findings);
     let has_directories = metadata_version >= level::DIRECTORIES;
     let has_elr = image.feature_level(features::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;

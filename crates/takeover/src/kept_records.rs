@@ -8,7 +8,7 @@ use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings, Topic
 use raftsman_settings::topic;
 use raftsman_types::{BrokerId, WallTime};
 
-use crate::Findings;
+use crate::{Findings, SharePosition};
 
 /// Returns the topics that need an unlimited `retention.ms` under Kafka.
 pub(crate) fn kept_topics(image: &MetadataImage, now: WallTime, findings: &mut Findings) -> BTreeSet<Arc<str>> {
@@ -37,40 +37,31 @@ pub(crate) fn kept_topics(image: &MetadataImage, now: WallTime, findings: &mut F
     all
 }
 
-/// Returns an obstacle if only this broker's `file` shows that retention waits for the jobs of a topic. The export
-/// cannot know that.
-pub(crate) fn jobs_kept_by_file(image: &MetadataImage, broker: BrokerId, file: &StaticSettings) -> Option<String> {
-    let kept = job_topics(image).filter(|topic| {
-        brokers(topic).contains(&broker)
-            && !keeps_jobs_by_metadata(image, topic)
+/// Returns an obstacle if retention waits for jobs of which the export cannot know, because only this broker's `file`
+/// or the `positions` in its logs show that.
+pub(crate) fn unexported_jobs(
+    image: &MetadataImage,
+    broker: BrokerId,
+    file: &StaticSettings,
+    positions: &BTreeSet<SharePosition>,
+) -> Option<String> {
+    let by_name = BTreeMap::from_iter(job_topics(image).map(|topic| (&topic.name, topic)));
+    let by_file = by_name.values().copied().filter(|topic| brokers(topic).contains(&broker));
+    let by_position = positions.iter().filter(|it| image.has_job_settings(&it.group));
+    let by_position = by_position.filter_map(|it| image.topic(it.topic_id)).map(|topic| &**topic);
+    let is_exported = |topic: &TopicImage| by_name.contains_key(&topic.name) && keeps_jobs_by_metadata(image, topic);
+    let endangered = by_file.chain(by_position).filter(|topic| {
+        !is_exported(topic)
+            && image.topic_setting(&topic.name, topic::RETENTION_MS).is_none_or(|ms| ms >= 0)
             && !image.expires_jobs(&topic.name, broker, file)
     });
-    let names = names(kept);
+    let names = names(BTreeMap::from_iter(endangered.map(|topic| (&topic.name, topic))).into_values());
     (!names.is_empty()).then(|| {
         format!(
             "Kafka would delete the unfinished jobs and dead letters of {names}: start Raftsman, and set \
              retention.ms=-1 on these topics"
         )
     })
-}
-
-/// Reports the share groups that retention waits for, but that are not named after a topic. The metadata does not say
-/// which topics they read.
-pub(crate) fn report_unbound_groups(image: &MetadataImage, findings: &mut Findings) {
-    let (queues, others): (Vec<&str>, Vec<&str>) = groups_with_jobs(image)
-        .filter(|group| image.topic_by_name(group).is_none())
-        .partition(|group| image.has_queue_settings(group));
-    findings.obstacles.extend((!queues.is_empty()).then(|| {
-        format!(
-            "Kafka would delete the unfinished jobs of the groups {}, whose topics are unknown here: start Raftsman, \
-             set retention.ms=-1 on their topics and dead-letter topics, and then delete the groups' \
-             share.retry.backoff.ms and share.delivery.order",
-            queues.join(", ")
-        )
-    }));
-    findings.losses.extend((!others.is_empty()).then(|| {
-        format!("Kafka's retention does not wait for the groups {}: check that of their topics", others.join(", "))
-    }));
 }
 
 fn groups_with_jobs(image: &MetadataImage) -> impl Iterator<Item = &str> {

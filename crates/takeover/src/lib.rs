@@ -13,9 +13,11 @@ mod import;
 mod kept_records;
 pub mod kraft;
 mod node_check;
+mod share_states;
 mod topic_defaults;
 
 pub use export::{Export, ExportOptions, export, export_position};
 pub use findings::Findings;
 pub use import::{ImportOptions, import};
 pub use node_check::{NodeFacts, check_node, different_defaults, missing_directories, no_authorizer};
+pub use share_states::{SharePosition, ShareStateReader};

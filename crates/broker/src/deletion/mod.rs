@@ -24,7 +24,7 @@ use raftsman_env::time::{BootInstant, Instant, sleep, timeout_at};
 pub use raftsman_replica_manager::DeletionGuard;
 
 pub use self::status::{Cause, DeletionStatus, Finding};
-pub use self::stored::{stored_suspension, suspend_deletion};
+pub use self::stored::{applied_metadata, stored_suspension, suspend_deletion};
 use self::writers::GuardedBucket;
 use crate::api::BrokerState;
 use crate::cluster::{BrokerStatus, MetadataCache};

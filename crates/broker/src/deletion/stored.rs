@@ -7,7 +7,7 @@ use prost::Message;
 use raftsman_env::random::random;
 use raftsman_log::fs::{FileSystem, RealFs};
 use raftsman_log::{StateFile, StoredState};
-use raftsman_metadata::{SuspensionCause, Suspensions};
+use raftsman_metadata::{MetadataPosition, SuspensionCause, Suspensions};
 use raftsman_rpc::controller::StoredPosition;
 use raftsman_rpc::{suspensions_from_pb, suspensions_to_pb};
 
@@ -40,6 +40,13 @@ pub fn stored_suspension(log_dirs: &[PathBuf], cluster_id: &str) -> Option<Strin
         }
     }
     suspensions.unconfirmed().next().map(|suspension| suspension.message.to_string())
+}
+
+/// Returns the metadata that a stopped broker had last applied, according to each of its log directories. A file that
+/// cannot be read is left out, because [`stored_suspension`] reports it.
+pub fn applied_metadata(log_dirs: &[PathBuf], cluster_id: &str) -> Vec<MetadataPosition> {
+    let stored = log_dirs.iter().filter_map(|directory| read(directory).ok()?);
+    stored.filter(|it| it.cluster_id == cluster_id).filter_map(|it| it.position).map(Into::into).collect()
 }
 
 /// Stores a deletion suspension in the log directories of a stopped broker. Once that broker starts, the whole cluster

@@ -32,13 +32,6 @@ impl crate::controller::SnapshotPart {
     }
 }
 
-impl crate::controller::StoredPosition {
-    /// Returns `None` if the bytes are not a stored position.
-    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        Self::decode(bytes).ok()
-    }
-}
-
 impl pb::Batch {
     /// Encodes the entry for the metadata log.
     pub fn to_bytes(&self) -> Bytes {

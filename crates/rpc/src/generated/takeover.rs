@@ -41,6 +41,16 @@ pub struct NodeReport {
     pub applied_metadata: ::prost::alloc::vec::Vec<
         super::super::controller::v1::MetadataPosition,
     >,
+    /// The topics that share groups read, according to a broker's log directories.
+    #[prost(message, repeated, tag = "16")]
+    pub share_positions: ::prost::alloc::vec::Vec<SharePosition>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SharePosition {
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub topic_id: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplicaEpoch {

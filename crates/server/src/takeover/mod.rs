@@ -14,6 +14,7 @@ mod from_kafka;
 mod kafka_log;
 mod listeners;
 mod node;
+mod share_states;
 mod to_kafka;
 mod wait_reasons;
 mod warnings;

@@ -7,11 +7,7 @@ use raftsman_config::ServerConfig;
 use raftsman_controller::{Controller, LastState};
 use raftsman_env::runtime::current_thread;
 use raftsman_env::time::system_time;
-use raftsman_log::StateFile;
 use raftsman_log::dir::Handover;
-use raftsman_log::fs::RealFs;
-use raftsman_metadata::MetadataPosition;
-use raftsman_rpc::controller::StoredPosition;
 use raftsman_rpc::takeover::KafkaSnapshot;
 use raftsman_settings::node as setting;
 use raftsman_takeover::agreement::{Barrier, Direction, Report, Stage};
@@ -22,7 +18,7 @@ use raftsman_types::WallTime;
 use super::barrier_client::{BarrierClient, Instruction};
 use super::barrier_service::BarrierService;
 use super::directories::{NodeDirectories, Owner};
-use super::{TakeoverError, kafka_log, node};
+use super::{TakeoverError, kafka_log, node, share_states};
 use crate::bind::bind;
 use crate::node_security::NodeSecurity;
 
@@ -53,7 +49,8 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
         Report { stage, position: kafka.position, ..node::report(config, &cluster_id, Direction::ToKafka)? };
     if owner == Owner::Raftsman && config.roles.broker {
         report.deletion_suspension = raftsman_broker::stored_suspension(&config.log_dirs, &cluster_id);
-        report.applied_metadata = applied_metadata(config, &cluster_id);
+        report.applied_metadata = raftsman_broker::applied_metadata(&config.log_dirs, &cluster_id);
+        report.share_positions = share_states::positions(&config.log_dirs)?;
     }
     let mut further = node::other_voters(config, &kafka);
     if let Some(LastState { term, index, voters, .. }) = &last {
@@ -99,14 +96,6 @@ pub fn give_back(config: &ServerConfig, may_upgrade: bool) -> Result<Option<&'st
     directories.return_to_owners()?;
     let returned = kafka_log::read(&directory, SegmentEnd::MayBeTorn).ok().filter(|kafka| kafka.metadata_version() > 0);
     Ok(returned.map(|kafka| level::release(kafka.metadata_version())))
-}
-
-/// The metadata positions in the broker's log directories. A file that cannot be read counts as a suspension.
-fn applied_metadata(config: &ServerConfig, cluster_id: &str) -> Vec<MetadataPosition> {
-    let stored = config.log_dirs.iter().filter_map(|directory| {
-        StateFile::METADATA_POSITION.read(&RealFs::new(), directory, StoredPosition::from_bytes).ok()?.intact()
-    });
-    stored.filter(|it| it.cluster_id == cluster_id).filter_map(|it| it.position).map(Into::into).collect()
 }
 
 /// Returns `None` if this node has no Raftsman metadata.

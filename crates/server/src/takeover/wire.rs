@@ -1,6 +1,7 @@
 //! Converts reports to and from their gRPC messages.
 
 use raftsman_rpc::{ConvertError, id_bytes, id_from_bytes, raft, takeover as pb};
+use raftsman_takeover::SharePosition;
 use raftsman_takeover::agreement::{Direction, FirstMember, ReplicaEpoch, Report, Stage};
 use raftsman_takeover::kraft::Position;
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicId, TopicIdPartition};
@@ -28,6 +29,10 @@ pub(super) fn to_message(report: &Report) -> pb::NodeReport {
         Stage::Claimed => pb::Stage::Claimed,
         Stage::Done => pb::Stage::Done,
     };
+    let share_positions = report
+        .share_positions
+        .iter()
+        .map(|position| pb::SharePosition { group: position.group.clone(), topic_id: id_bytes(position.topic_id.0) });
     pb::NodeReport {
         node_id: report.node_id.0,
         cluster_id: report.cluster_id.clone(),
@@ -43,6 +48,7 @@ pub(super) fn to_message(report: &Report) -> pb::NodeReport {
         newer_replicas: newer_replicas.collect(),
         deletion_suspension: report.deletion_suspension.clone().unwrap_or_default(),
         applied_metadata: report.applied_metadata.iter().copied().map(Into::into).collect(),
+        share_positions: share_positions.collect(),
     }
 }
 
@@ -53,6 +59,9 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
             at: TopicIdPartition { topic_id, partition: replica.partition },
             epoch: LeaderEpoch(replica.leader_epoch),
         })
+    });
+    let share_positions = message.share_positions.into_iter().map(|pb::SharePosition { group, topic_id }| {
+        Ok(SharePosition { group, topic_id: TopicId(id_from_bytes("topic_id", &topic_id)?) })
     });
     let stage = match pb::Stage::try_from(message.stage) {
         Ok(pb::Stage::Ready) => Stage::Ready,
@@ -74,6 +83,7 @@ pub(super) fn from_message(message: pb::NodeReport) -> Result<Report, ConvertErr
         newer_replicas: newer_replicas.collect::<Result<_, ConvertError>>()?,
         deletion_suspension: Some(message.deletion_suspension).filter(|reason| !reason.is_empty()),
         applied_metadata: message.applied_metadata.into_iter().map(Into::into).collect(),
+        share_positions: share_positions.collect::<Result<_, ConvertError>>()?,
     })
 }
 

@@ -3,8 +3,9 @@ use std::collections::BTreeSet;
 use raftsman_metadata::{Ancestry, MetadataImage, MetadataPosition, RetentionConflict, StaticSettings};
 use raftsman_types::{BrokerId, DirectoryId, LeaderEpoch, TopicIdPartition, listed};
 
+use crate::SharePosition;
 use crate::findings::MAX_NAMED;
-use crate::kept_records::jobs_kept_by_file;
+use crate::kept_records::unexported_jobs;
 use crate::kraft::{KafkaMetadata, Position};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +62,8 @@ pub struct Report {
     pub deletion_suspension: Option<String>,
     /// In a rollback, the metadata that a broker had last applied, according to each of its log directories.
     pub applied_metadata: Vec<MetadataPosition>,
+    /// In a rollback, the topics that share groups read, according to a broker's log directories.
+    pub share_positions: BTreeSet<SharePosition>,
 }
 
 impl Report {
@@ -95,7 +98,7 @@ impl Report {
         suspension
             .or_else(|| self.lost_metadata(image))
             .or_else(|| self.shortened_retention(image))
-            .or_else(|| jobs_kept_by_file(image, self.node_id, &self.retention_settings))
+            .or_else(|| unexported_jobs(image, self.node_id, &self.retention_settings, &self.share_positions))
     }
 
     fn lost_metadata(&self, image: &MetadataImage) -> Option<String> {
@@ -136,6 +139,7 @@ impl Report {
             newer_replicas: Vec::new(),
             deletion_suspension: None,
             applied_metadata: Vec::new(),
+            share_positions: BTreeSet::new(),
         }
     }
 }

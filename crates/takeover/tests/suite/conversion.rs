@@ -367,11 +367,8 @@ fn records_that_are_kept_beyond_their_retention_stay_under_kafka() {
         assert_eq!(is_reported, expected.ends_with("-1"), "{findings:?}");
     }
     let (settings, findings) = with("workers", &format!("{backoff} {dead_letters}"), "");
-    assert_eq!(settings, "retention.ms=-1");
-    assert_one(&findings.obstacles, "unfinished jobs of the groups workers");
-    let (settings, findings) = with("workers", dead_letters, "");
-    assert_eq!((&*settings, findings.rejection()), ("", None));
-    assert!(findings.losses.iter().any(|it| it.contains("does not wait for the groups workers")), "{findings:?}");
+    assert_eq!((&*settings, findings.rejection()), ("retention.ms=-1", None));
+    assert_eq!(with("workers", dead_letters, "").0, "");
 }
 
 #[test]
