@@ -106,7 +106,8 @@ fn other_unknown_keys_do_not_prevent_startup() {
         "security.protocol=SSL\nsasl.mechanism=PLAIN\nssl.client.authentication=NONE",
         "zookeeper.ssl.keystore.location=a\nzookeeper.ssl.client.enable=true",
         "confluent.metrics.reporter.sasl.jaas.config=a\nconfluent.authorizer.access.rule.providers=ZK_ACL",
-        "listener.name.a.gssapi.sasl.jaas.config=a\nlistener.name.a.scram.sha.256.sasl.jaas.config=a",
+        "listeners=PLAINTEXT://:9092\nlistener.name.a.gssapi.sasl.jaas.config=a\n\
+         listener.name.a.scram.sha.256.sasl.jaas.config=a",
         "listener.name.a.confluent.ssl.x=1\nlistener.name.plaintext.max.conections=1",
     ] {
         assert_eq!(load(file, &[], &[]).err().map(|error| error.to_string()), None, "{file}");
