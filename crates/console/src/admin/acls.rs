@@ -51,7 +51,7 @@ fn rules_of(acls: &[AclCreation]) -> impl Iterator<Item = Rule> {
 }
 
 /// The wildcards of filters, such as `ANY`, are rejected, so a deletion takes only what it names.
-fn acls_of(rules: Vec<Rule>) -> Result<Vec<AclCreation>, Failure> {
+fn acls_of(rules: Vec<Rule>) -> Result<Vec<Acl>, Failure> {
     if rules.is_empty() || rules.iter().any(|rule| rule.operations.is_empty()) {
         return Err(Failure::bad_request("choose at least one operation"));
     }
@@ -60,21 +60,32 @@ fn acls_of(rules: Vec<Rule>) -> Result<Vec<AclCreation>, Failure> {
     }
     let mut acls = Vec::new();
     for rule in rules {
-        let common = AclCreation {
-            resource_type: named(ResourceType::VALUES, ResourceType::name, &rule.resource)?.code(),
-            resource_name: rule.name.into(),
-            resource_pattern_type: named(PatternType::VALUES, PatternType::name, &rule.pattern)?.code(),
+        let common = Acl {
+            resource_type: named(ResourceType::VALUES, ResourceType::name, &rule.resource)?,
+            name: rule.name.into(),
+            pattern_type: named(PatternType::VALUES, PatternType::name, &rule.pattern)?,
             principal: rule.principal.into(),
             host: rule.host.into(),
-            permission_type: named(Permission::VALUES, Permission::name, &rule.permission)?.code(),
-            ..AclCreation::default()
+            permission: named(Permission::VALUES, Permission::name, &rule.permission)?,
+            operation: Operation::All,
         };
         for operation in &rule.operations {
-            let operation = named(Operation::VALUES, Operation::name, operation)?.code();
-            acls.push(AclCreation { operation, ..common.clone() });
+            acls.push(Acl { operation: named(Operation::VALUES, Operation::name, operation)?, ..common.clone() });
         }
     }
     Ok(acls)
+}
+
+fn creation(acl: Acl) -> AclCreation {
+    AclCreation {
+        resource_type: acl.resource_type.code(),
+        resource_name: acl.name.into(),
+        resource_pattern_type: acl.pattern_type.code(),
+        principal: acl.principal.into(),
+        host: acl.host.into(),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    }
 }
 
 fn named<T: Copy>(values: &[T], name: fn(T) -> &'static str, text: &str) -> Result<T, Failure> {
@@ -117,22 +128,21 @@ pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query
 
 pub(crate) async fn create(user: ConsoleUser, body: Body) -> HandlerResult {
     let acls = acls_of(parse(body).await?)?;
-    if let Some(acl) = acls.iter().find(|acl| !Acl::is_valid_host(&acl.host)) {
-        let remedy = "give an IP address, a network such as 10.0.0.0/8, or *";
-        return Err(Failure::bad_request(format!("the host {:?} would match no client: {remedy}", acl.host.as_str())));
+    if let Some(why) = acls.iter().find_map(Acl::why_ineffective) {
+        return Err(Failure::bad_request(format!("the rule would match no client: {why}")));
     }
-    outcome(user.client.create_acls(acls).await)
+    outcome(user.client.create_acls(acls.into_iter().map(creation).collect()).await)
 }
 
 pub(crate) async fn delete(user: ConsoleUser, body: Body) -> HandlerResult {
-    let exactly = |acl: AclCreation| DeleteAclsFilter {
-        resource_type_filter: acl.resource_type,
-        resource_name_filter: Some(acl.resource_name),
-        pattern_type_filter: acl.resource_pattern_type,
-        principal_filter: Some(acl.principal),
-        host_filter: Some(acl.host),
-        operation: acl.operation,
-        permission_type: acl.permission_type,
+    let exactly = |acl: Acl| DeleteAclsFilter {
+        resource_type_filter: acl.resource_type.code(),
+        resource_name_filter: Some(acl.name.into()),
+        pattern_type_filter: acl.pattern_type.code(),
+        principal_filter: Some(acl.principal.into()),
+        host_filter: Some(acl.host.into()),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
     };
     let filters = acls_of(parse(body).await?)?.into_iter().map(exactly).collect();
     match user.client.delete_acls(filters).await {
@@ -152,7 +162,7 @@ mod tests {
             "permission": "DENY", "operations": ["READ", "WRITE"],
         });
         let acls = |rule: &Value| acls_of(vec![serde_json::from_value(rule.clone()).unwrap()]);
-        let both = acls(&rule).unwrap();
+        let both = Vec::from_iter(acls(&rule).unwrap().into_iter().map(creation));
         assert_eq!((both.len(), json!(rules_of(&both).collect::<Vec<_>>())), (2, json!([rule])));
         for (field, value) in [
             ("resource", json!("ANY")),

@@ -1,11 +1,12 @@
 //! The ACLs that the [`Authorizer`](crate::Authorizer) evaluates.
 //!
 //! Reading order: `permissions` (operations and resources), `entry` (one ACL), `set` (all ACLs of an image), `by_name`
-//! (the index that `set` uses), `denial`.
+//! (the index that `set` uses), `denial`, `effect`.
 
 mod advice;
 mod by_name;
 mod denial;
+mod effect;
 mod entry;
 mod filter;
 mod permissions;
