@@ -52,7 +52,7 @@ pub use client::{Client, Lane};
 pub use connection::Connection;
 pub use consumer::{Consumer, ConsumerOptions, Fetcher, OffsetReset, StartAt, records_of};
 pub use error::{ClientError, describe_unserved};
-pub use group::{GroupConsumer, GroupOptions, GroupProtocol, Membership};
+pub use group::{CommitGuard, GroupConsumer, GroupOptions, GroupProtocol, Membership};
 pub use history::{
     CommitFloor, Found, History, Indeterminate, Outcome, Reads, TransactionHistory, TransactionNumber,
     TransactionOutcome, Verdict,

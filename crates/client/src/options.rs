@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use raftsman_env::time::Instant;
 use raftsman_net::Security;
 
 use crate::record::RecordClock;
@@ -20,6 +21,8 @@ pub struct ClientOptions {
     pub request_timeout: Duration,
     /// How long a call is retried (`default.api.timeout.ms`).
     pub api_timeout: Duration,
+    /// The time after which no call is retried, so that the waits of a command's calls do not add up.
+    pub retry_deadline: Option<Instant>,
     /// The initial backoff between attempts (`retry.backoff.ms`).
     pub retry_backoff: Duration,
     /// The maximum backoff between attempts (`retry.backoff.max.ms`).
@@ -67,6 +70,7 @@ impl Default for ClientOptions {
             connect_timeout: Duration::from_secs(3),
             request_timeout: Duration::from_secs(30),
             api_timeout: Duration::from_secs(60),
+            retry_deadline: None,
             retry_backoff: Duration::from_millis(20),
             max_retry_backoff: Duration::from_millis(200),
             metadata_max_age: Duration::from_secs(300),

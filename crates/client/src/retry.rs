@@ -25,7 +25,7 @@ impl Retry {
         let backoff = Backoff { initial: options.retry_backoff, max: options.max_retry_backoff };
         Retry {
             started,
-            deadline: started + timeout,
+            deadline: options.retry_deadline.map_or(started + timeout, |last| last.min(started + timeout)),
             next: backoff.initial,
             backoff,
             on_long_wait: options.on_long_wait,

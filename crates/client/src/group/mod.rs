@@ -21,6 +21,12 @@ use crate::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, Grou
 pub use membership::Membership;
 pub(crate) use membership::decode_assignment;
 
+/// Can withhold a commit, if the processed records may not have reached their destination.
+pub trait CommitGuard: std::fmt::Debug + Send + Sync {
+    /// Whether all records that were marked as processed may be committed now.
+    fn admits_commit(&self) -> BoxFuture<'_, bool>;
+}
+
 #[derive(Debug)]
 pub struct GroupConsumer {
     client: Client,
@@ -35,6 +41,7 @@ pub struct GroupConsumer {
     positions: BTreeMap<TopicPartition, i64>,
     committed: BTreeMap<TopicPartition, i64>,
     commit_at: Instant,
+    guard: Option<Arc<dyn CommitGuard>>,
 }
 
 impl GroupConsumer {
@@ -59,7 +66,13 @@ impl GroupConsumer {
             positions: BTreeMap::new(),
             committed: BTreeMap::new(),
             commit_at,
+            guard: None,
         }
+    }
+
+    /// Asks `guard` before each commit.
+    pub fn guard_commits(&mut self, guard: Arc<dyn CommitGuard>) {
+        self.guard = Some(guard);
     }
 
     /// The next records; empty if none arrive within `timeout`. Joining the group may take longer.
@@ -214,6 +227,11 @@ impl GroupConsumer {
                 .map(|(at, offset)| (at.clone(), *offset))
                 .collect();
             if changed.is_empty() {
+                return Ok(());
+            }
+            if let Some(guard) = &self.guard
+                && !guard.admits_commit().await
+            {
                 return Ok(());
             }
             if self.membership.commit_offsets(&changed).await? {

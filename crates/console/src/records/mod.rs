@@ -190,7 +190,7 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
             if wanted == OffsetAt::Earliest {
                 None
             } else {
-                Some(client.list_offsets(partitions.clone(), wanted).await)
+                Some(client.resolve_position(partitions.clone(), wanted).await)
             }
         },
     );
@@ -205,10 +205,9 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
             Start::Oldest => first,
             Start::Offset(offset) => *offset,
             Start::Time(_) => match wanted.as_ref().and_then(|found| found.get(&at)) {
-                Some(Ok(Some(found))) => found.offset,
+                Some(Ok((offset, _))) => *offset,
                 Some(Err(error)) => return unreadable(at, start, error.to_string()),
-                // No record from that time on: only newer ones.
-                _ => end,
+                None => return unreadable(at, start, "its leader is not responding".to_owned()),
             },
             Start::Cursor(direction, positions) => {
                 positions.get(&at.partition).copied().unwrap_or(if *direction == Direction::Back { end } else { first })
