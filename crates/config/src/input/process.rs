@@ -37,8 +37,17 @@ pub fn is_container(variables: &Variables) -> bool {
 /// # Errors
 /// The file cannot be read, or is not text.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    let text = decode(&fs::read(path)?);
-    text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not a text file; save it as UTF-8"))
+    read_text_from(fs::File::open(path)?)
+}
+
+/// Like [`read_text`], for standard input or another stream.
+///
+/// # Errors
+/// As for [`read_text`].
+pub fn read_text_from(mut input: impl io::Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    input.read_to_end(&mut bytes)?;
+    decode(&bytes).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not a text file; save it as UTF-8"))
 }
 
 #[cfg(test)]

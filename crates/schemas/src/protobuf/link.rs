@@ -35,9 +35,7 @@ pub struct Linked {
 pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), String> {
     let mut linker = Linker::default();
     let mut source = Source::read(text, &mut linker.declarations)?;
-    for import in imports {
-        linker.add_reference(import).map_err(|why| format!("in \"{}\": {why}", brief(import.name)))?;
-    }
+    linker.add_references(imports)?;
     linker.add(OWN_FILE, &source)?;
     // The pool has its own copy.
     (source.file.message_type, source.file.enum_type) = Default::default();
@@ -69,6 +67,14 @@ pub fn link(text: &str, imports: &[Import<'_>]) -> Result<(Linked, Types), Strin
     let types = Types::new(&own, &inline, &google_files)?;
     let memory = declarations.memory + 3 * size;
     Ok((Linked { file, options, names, memory, inline }, types))
+}
+
+/// Fails if a file uses a type that it does not import, as `protoc` does. [`link`] accepts that, as other registries do.
+pub fn check_imports(text: &str, imports: &[Import<'_>]) -> Result<(), String> {
+    let mut linker = Linker { is_strict: true, ..Linker::default() };
+    let source = Source::read(text.trim_start_matches('\u{feff}'), &mut linker.declarations)?;
+    linker.add_references(imports)?;
+    linker.add(OWN_FILE, &source)
 }
 
 /// `protox` writes 1e300 with all its digits, which Python's runtime rejects the request.
@@ -108,9 +114,17 @@ struct Linker {
     map_entries: BTreeSet<String>,
     /// The names of the caller's files that have been added.
     references: Vec<String>,
+    /// Whether a file sees only the files that it imports.
+    is_strict: bool,
 }
 
 impl Linker {
+    fn add_references(&mut self, imports: &[Import<'_>]) -> Result<(), String> {
+        imports.iter().try_for_each(|import| {
+            self.add_reference(import).map_err(|why| format!("in \"{}\": {why}", brief(import.name)))
+        })
+    }
+
     fn add_reference(&mut self, import: &Import<'_>) -> Result<(), String> {
         if import.name == OWN_FILE || import.name.len() > MAX_FILE_NAME_BYTES {
             return Err(format!(
@@ -162,14 +176,12 @@ impl Linker {
             return Err(source.locate(&path, &format!("the import \"{import}\" {why}")));
         }
         check::file(&source.file).map_err(|(path, why)| source.locate(&path, &why))?;
-        let mut file = FileDescriptorProto {
-            name: Some(name.to_owned()),
+        let mut file = FileDescriptorProto { name: Some(name.to_owned()), ..source.file.clone() };
+        if !self.is_strict || file.dependency.iter().any(|import| self.pool.get_file_by_name(import).is_none()) {
             // As in Karapace, a file sees each reference, whether it imports it or not.
-            dependency: self.pool.files().map(|file| file.name().to_owned()).collect(),
-            public_dependency: Vec::new(),
-            weak_dependency: Vec::new(),
-            ..source.file.clone()
-        };
+            file.dependency = self.pool.files().map(|file| file.name().to_owned()).collect();
+            (file.public_dependency, file.weak_dependency) = Default::default();
+        }
         check::take_map_entries(source.file.package(), &mut file.message_type, &mut self.map_entries);
         let added = self.pool.add_file_descriptor_proto(file);
         added.map_err(|error| source.locate(error.path().unwrap_or_default(), &error.to_string()))

@@ -27,6 +27,7 @@ use base64::prelude::BASE64_STANDARD;
 use prost::Message as _;
 
 use self::link::Linked;
+pub use self::link::check_imports;
 use self::print::Style;
 use self::source::{Declarations, Source};
 use self::types::Types;

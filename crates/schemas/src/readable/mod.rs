@@ -21,7 +21,7 @@ pub use filter::FieldFilter;
 pub use path::{FieldPath, Root};
 pub use primitive::Primitive;
 pub use time::timestamp_text;
-pub use typed_time::{age_ms, relative_time_ms, unix_time_ms};
+pub use typed_time::{age_ms, may_mean_months, relative_time_ms, unix_time_ms};
 
 /// How a payload is spelled in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

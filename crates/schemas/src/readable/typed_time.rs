@@ -9,6 +9,9 @@ const PLAUSIBLE: std::ops::Range<i128> = 100_000_000 * SECOND..5_000_000_000 * S
 /// Reads `-10m`, `1h30m`, `now-2d`, `3 hours ago`, `now`, `today` or `yesterday` as milliseconds since 1970.
 /// Days begin at midnight in UTC.
 pub fn relative_time_ms(text: &str, now_ms: i64) -> Option<i64> {
+    if may_mean_months(text) {
+        return None;
+    }
     let text = text.trim().to_ascii_lowercase().replace('\u{2212}', "-");
     let midnight = now_ms - now_ms.rem_euclid(DAY_MS);
     match text.as_str() {
@@ -22,8 +25,14 @@ pub fn relative_time_ms(text: &str, now_ms: i64) -> Option<i64> {
     }
 }
 
-/// Reads a duration such as `1h30m`.
+/// Whether the text has the unit `M`, which is months in some programs and minutes in others.
+pub fn may_mean_months(text: &str) -> bool {
+    text.split(|it: char| !it.is_alphabetic()).any(|unit| unit == "M")
+}
+
+/// Reads a duration such as `1h30m`, in either case, unless it [may mean months](may_mean_months).
 pub fn age_ms(text: &str) -> Option<i64> {
+    let text = (!may_mean_months(text)).then(|| text.to_ascii_lowercase())?;
     let (mut rest, mut sum) = (text.trim(), 0.0);
     loop {
         let (number, after) = rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);
