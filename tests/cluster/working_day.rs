@@ -12,7 +12,7 @@ const PROTOBUF: &str = r#"mkdir common
     raftsman schemas register order.proto --subject shop.Order --json"#;
 
 #[test]
-fn an_incompatible_schema_is_no_dead_end_and_produce_warns_of_other_forms() {
+fn an_incompatible_schema_is_no_dead_end_and_produce_rejects_other_forms() {
     let cluster = start("--topic orders:1 --topic users:1");
     let register =
         |kind: &str| format!(r#"echo '"{kind}"' > a.avsc; raftsman schemas register a.avsc --subject a-value"#);
@@ -56,16 +56,16 @@ fn an_incompatible_schema_is_no_dead_end_and_produce_warns_of_other_forms() {
             ("raftsman schemas list common/cents.proto --json", 0, "[1]"),
             (&order("--subject shop.Order --message Oder"), 1, "no message Oder"),
             (&order("--subject shop.Order --message Order"), 0, "with schema"),
-            (&order("--subject shop.Order"), 0, "WARN the recent values of orders are of the message Order"),
-            (&order(""), 0, "WARN the recent values of orders are encoded with a schema"),
+            (&order("--subject shop.Order"), 1, "the recent values of orders are of the message Order"),
+            (&order(""), 1, "the recent values of orders are encoded with a schema"),
             ("echo a | raftsman produce users -k x --key-type long", 1, "64 bits"),
             (
                 "for n in 42 42 42 42 4702394921427289928; do echo a | raftsman produce users -k $n --key-type long; done 2>&1 | grep -c WARN",
                 1,
                 "0",
             ),
-            ("raftsman produce users -k 42 --tombstone", 0, "--key-type long"),
-            ("raftsman produce users -k 42 --tombstone", 0, "--key-type long"),
+            ("echo a | raftsman produce users -k 42", 1, "--key-type long"),
+            ("raftsman produce users -k 42 --tombstone; raftsman consume users --latest | grep -c ' 42 '", 1, "\n0\n"),
         ],
     );
 }
@@ -96,7 +96,7 @@ fn records_and_offsets_are_removed_only_as_shown() {
             ("raftsman groups delete-offsets g -t prices,typo", 1, "no offsets for typo"),
             ("raftsman groups delete-offsets g -t prices; raftsman groups describe g | grep -c prices", 1, "g.\n0"),
             ("raftsman topics trim __consumer_offsets --before end", 1, "not trimmed"),
-            ("raftsman topics alter prices --delete-config retension.ms", 0, "did you mean retention.ms?"),
+            ("raftsman topics alter prices --delete-config retension.ms", 1, "did you mean retention.ms?"),
             ("raftsman topics alter prices -c retention.ms=1ms", 0, "Up to 3 records of prices are older"),
             ("raftsman topics alter prices -c retention.bytes=1", 0, "exceed the new retention.bytes"),
             ("raftsman topics create kept -c cleanup.policy=compact -c retention.bytes=1", 0, ""),

@@ -280,7 +280,7 @@ fn a_standby_starts_late_and_its_failback_keeps_the_older_records() {
     }
     old.write("timed", "c");
     new.follow(&old, "--topics orders|state|later --start-at latest");
-    new.follow(&old, "--start-at 2020-01-01T00:00:00");
+    new.follow(&old, "--replace --start-at 2020-01-01T00:00:00");
     old.write("orders", "c");
     old.write("later", "a");
     assert_has(&new.promote(""), &["orders, timed: Records before --start-at"]);

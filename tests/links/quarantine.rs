@@ -41,8 +41,9 @@ fn rewind_and_export(nodes: usize) {
     let topics = ["orders", "emptied"];
     topics.iter().for_each(|topic| old.write(topic, "a b"));
     new.follow(&old, "--topics orders|emptied");
+    assert!(new.follow(&old, "").contains("already exists with these options"));
     let (has_succeeded, printed) =
-        run_with_input(&new, &format!("link create east --from {}", old.0.servers), terminal("n\n"));
+        run_with_input(&new, &format!("link create east --replace --from {}", old.0.servers), terminal("n\n"));
     assert!(!has_succeeded && printed.contains("replaces --topics"), "{printed}");
     topics.iter().for_each(|topic| drop(new.wait_for_row(&format!("{topic} 0 following 2"))));
     new.run("link failover east");

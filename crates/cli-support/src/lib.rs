@@ -3,6 +3,7 @@
 //! Reading order: [`failure`] and [`output`], [`kafka`] (flags and properties), then [`addressing`].
 
 pub mod addressing;
+pub mod delivery;
 pub mod departure;
 pub mod dialog;
 pub mod failure;
@@ -13,6 +14,7 @@ pub mod saved_credentials;
 pub mod schema_registry;
 pub mod signals;
 pub mod units;
+pub mod visibility;
 
 /// Parses the arguments of one command, for tests.
 ///

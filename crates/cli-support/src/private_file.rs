@@ -21,7 +21,7 @@ pub fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
 /// Reads the only line of a file, or of standard input for `-`.
 pub fn read_password(path: &Path) -> Result<String, Failure> {
     let text = if path == Path::new("-") {
-        std::io::read_to_string(std::io::stdin())
+        raftsman_config::read_text_from(std::io::stdin())
     } else {
         raftsman_config::read_text(path)
     };

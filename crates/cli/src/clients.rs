@@ -58,7 +58,7 @@ pub struct Arguments {
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let target = arguments.cluster.resolve()?;
     block_on(async {
-        let client = target.admin().await?;
+        let client = target.admin_for(!arguments.watch).await?;
         let mut clients = arguments.ask(&client).await?;
         if arguments.watch {
             loop {

@@ -6,7 +6,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::parse_datetime;
 use raftsman_cli_support::output::complain;
 use raftsman_client::{Adjustment, Client, OffsetAt, OffsetPlan, Offsets, ResetTo};
-use raftsman_schemas::readable::{age_ms, relative_time_ms, timestamp_text, unix_time_ms};
+use raftsman_schemas::readable::{age_ms, may_mean_months, relative_time_ms, timestamp_text, unix_time_ms};
 use raftsman_types::{TopicPartition, WallTime};
 
 /// March 2011. A round number below it, such as 1000000000, is meant as a large offset.
@@ -18,7 +18,12 @@ pub fn now_ms() -> i64 {
     WallTime::from(SystemTime::now()).0
 }
 
+fn check_units(text: &str) -> Result<(), &'static str> {
+    if may_mean_months(text) { Err("M may mean months or minutes: use d for days, or m for minutes") } else { Ok(()) }
+}
+
 pub fn position(text: &str) -> Result<ResetTo, &'static str> {
+    check_units(text)?;
     parse(text, now_ms()).ok_or(
         "expected start, end, an offset such as 42, a number of records such as -5, an age such as -10m or -1h30m, \
          or a time such as 2025-05-17T08:30+02:00 or @1747463400",
@@ -33,12 +38,14 @@ pub fn time_ms(text: &str) -> Result<i64, &'static str> {
 }
 
 pub fn time_or_age_ms(text: &str) -> Result<i64, &'static str> {
+    check_units(text)?;
     let time = time_ms(text).ok().or_else(|| relative_time_ms(text, now_ms()));
     time.ok_or("expected a time such as 2026-05-17T08:30, or an age such as -1h")
 }
 
 pub fn duration_ms(text: &str) -> Result<i64, &'static str> {
-    let duration = if text.trim() == "0" { Some(0) } else { age_ms(&text.to_ascii_lowercase()) };
+    check_units(text)?;
+    let duration = if text.trim() == "0" { Some(0) } else { age_ms(text) };
     duration.ok_or("expected a duration with a unit, such as 500ms, 30s, 5m, 1h30m or 7d")
 }
 
@@ -122,6 +129,13 @@ mod tests {
         for text in ["", "-", "m", "+10m", "--10m", "1 month", "1h30", "infs", "2025-02-30", "@5", "1.5"] {
             assert_eq!(parse(text, 0), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_capital_m_is_neither_months_nor_minutes() {
+        assert!(position("-1M").is_err() && time_or_age_ms("-1M").is_err() && duration_ms("1 M").is_err());
+        assert_eq!(relative_time_ms("now-1M", 0), None);
+        assert_eq!([duration_ms("1MIN"), duration_ms("1H")], [Ok(60_000), Ok(3_600_000)]);
     }
 
     #[test]

@@ -75,7 +75,8 @@ fn name(text: &str) -> Result<String, &'static str> {
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
     let target = cluster.resolve()?;
     block_on(async {
-        let (client, servers) = (&target.admin().await?, target.connection.bootstrap_server()?);
+        let client = &target.admin_for(matches!(action, Action::List)).await?;
+        let servers = target.connection.bootstrap_server()?;
         let (operation, outcome) = match action {
             Action::List => (Operation::Describe, list(client, *format).await),
             Action::Create(password) => (Operation::Alter, set(client, password, true, *format).await),

@@ -7,6 +7,7 @@ use raftsman_cli_support::departure::{replica_warning, vote_warning};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ConnectionArguments, Table, TableStyle};
 use raftsman_cli_support::output::{complain, say};
+use raftsman_cli_support::visibility::all_topics;
 use raftsman_client::{Client, NodeDescription};
 
 use crate::broker_api_versions;
@@ -95,7 +96,7 @@ pub fn run(arguments: &KafkaClusterArguments) -> Result<ExitCode, Failure> {
 /// Unregisters a broker, and says what is left of it. That is looked up first, while it still counts
 /// as in sync.
 async fn unregister(client: &Client, id: i32, servers: &str) -> Result<(), Failure> {
-    let replicas = match client.describe_topics(None).await {
+    let replicas = match all_topics(client).await {
         Ok(metadata) => replica_warning(&metadata, id, servers),
         Err(error) => Some(format!("Whether broker {id} still has replicas is unknown: {error}")),
     };

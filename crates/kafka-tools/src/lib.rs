@@ -3,7 +3,7 @@
 //! Reading order: [`Tool`] (the list), `raftsman_cli_support::kafka` (what the tools share), then one module per tool.
 //! A larger tool has `arguments`, `execute` and a file for its output.
 
-mod acls;
+pub mod acls;
 mod broker_api_versions;
 mod client_metrics;
 mod configs;

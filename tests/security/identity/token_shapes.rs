@@ -203,7 +203,7 @@ fn logging_in_fails_if_the_cluster_rejects_the_token() {
     assert!(error.contains("not a JWT") && error.contains("--audience"), "{error}");
     rig.run("topics list").expect("the earlier login is kept");
     rig.cluster.node(1).stop(WAIT_TIMEOUT);
-    assert!(rig.log_in("").unwrap().contains("WARN it is unknown whether the cluster accepts"));
+    assert!(rig.log_in("").unwrap_err().contains("it is unknown whether the cluster accepts"));
 }
 
 #[test]

@@ -6,8 +6,11 @@ mod local_node;
 pub mod profiles;
 mod registry;
 
+use std::time::Duration;
+
 use clap::Args;
 use raftsman_client::{Client, ClientOptions};
+use raftsman_env::time::Instant;
 
 use crate::failure::Failure;
 use crate::kafka::{
@@ -22,6 +25,10 @@ const PROFILE_VARIABLE: &str = "RAFTSMAN_PROFILE";
 pub const SERVERS: &str = "bootstrap.servers";
 /// How long a person waits for a cluster that is not running.
 const CONNECT_TIMEOUT_MS: u64 = 10_000;
+/// How long a command that only shows something retries, in all its calls together.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long such a command waits for one response.
+const REPORT_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Default, Args)]
 pub struct ClusterArguments {
@@ -121,8 +128,18 @@ impl Target {
 
     /// Connects for administrative requests.
     pub async fn admin(&self) -> Result<Client, Failure> {
+        self.admin_for(false).await
+    }
+
+    /// Like [`admin`](Self::admin). A report has one deadline for all retries, so that it shows soon what is known.
+    pub async fn admin_for(&self, is_report: bool) -> Result<Client, Failure> {
         let properties = self.properties(&[])?;
-        let options = properties.client_options("raftsman-admin")?;
+        let mut options = properties.client_options("raftsman-admin")?;
+        if is_report {
+            let timeout = properties.millis("default.api.timeout.ms")?.unwrap_or(REPORT_TIMEOUT);
+            options.retry_deadline = Some(Instant::now() + timeout);
+            options.request_timeout = properties.millis("request.timeout.ms")?.unwrap_or(REPORT_REQUEST_TIMEOUT);
+        }
         properties.warn_of_unused("this command");
         self.connect(options).await
     }

@@ -38,8 +38,25 @@ pub fn read_values(file: Option<&Path>, flags: &[(String, String)]) -> Result<BT
         let read = properties::parse(&text).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
         values.extend(read.into_iter().map(|property| (property.key, property.value)));
     }
-    values.extend(flags.iter().cloned());
+    let mut values = with_java_keys(values);
+    values.extend(with_java_keys(flags.iter().cloned().collect()));
     Ok(values)
+}
+
+/// Renames the keys of librdkafka that Java spells differently, unless Java's key is there too.
+fn with_java_keys(mut values: BTreeMap<String, String>) -> BTreeMap<String, String> {
+    if !values.contains_key("sasl.mechanism")
+        && let Some(mechanism) = values.remove("sasl.mechanisms")
+    {
+        values.insert("sasl.mechanism".to_owned(), mechanism);
+    }
+    if !values.keys().any(|key| key.starts_with("ssl.truststore."))
+        && let Some(path) = values.remove("ssl.ca.location")
+    {
+        values.insert("ssl.truststore.location".to_owned(), path);
+        values.insert("ssl.truststore.type".to_owned(), "PEM".to_owned());
+    }
+    values
 }
 
 /// A command reads its properties for the address, the client and the registry. A pipe, as in `--command-config <(…)`,
@@ -217,6 +234,20 @@ mod tests {
             Properties::of(&[("print.keys", "true"), ("print.value", " \"TRUE\" "), ("parse.key", "true")]);
         assert!(!properties.switch("print.key", false) && properties.switch("print.value", false));
         assert_eq!(properties.unused(), ["parse.key", "print.keys (did you mean print.key?)"]);
+    }
+
+    #[test]
+    fn the_keys_of_librdkafka_are_read_unless_javas_are_there() {
+        let read = |pairs: &[(&str, &str)]| {
+            let flags = Vec::from_iter(pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
+            read_values(None, &flags).unwrap()
+        };
+        let values = read(&[("sasl.mechanisms", "PLAIN"), ("ssl.ca.location", "ca.crt")]);
+        assert_eq!([&values["sasl.mechanism"], &values["ssl.truststore.location"]], ["PLAIN", "ca.crt"]);
+        assert_eq!(
+            read(&[("sasl.mechanisms", "PLAIN"), ("sasl.mechanism", "OAUTHBEARER")])["sasl.mechanism"],
+            "OAUTHBEARER"
+        );
     }
 
     #[test]

@@ -239,6 +239,24 @@ impl RegistryClient {
         self.servers.request(Method::PUT, &config_path(subject), Some(&body)).await.map(drop)
     }
 
+    /// The settings that the subject itself has, in the form that [`set_settings`](Self::set_settings) takes.
+    pub async fn own_settings(&self, subject: &Subject) -> Result<Option<Value>, RegistryError> {
+        let mut settings = match self.servers.ask(&config_path(Some(subject)), None).await {
+            Err(error) if error.is_missing() || error.code() == Some(NO_SUBJECT_SETTINGS) => return Ok(None),
+            settings => settings?,
+        };
+        if let Some(level) = settings.as_object_mut().and_then(|members| members.remove("compatibilityLevel")) {
+            settings["compatibility"] = level;
+        }
+        Ok(Some(settings))
+    }
+
+    /// `None` returns the subject to the registry's defaults.
+    pub async fn set_settings(&self, subject: &Subject, settings: Option<&Value>) -> Result<(), RegistryError> {
+        let method = if settings.is_some() { Method::PUT } else { Method::DELETE };
+        self.servers.request(method, &config_path(Some(subject)), settings).await.map(drop)
+    }
+
     async fn submit(&self, path: String, schema: &Definition, normalize: bool) -> Result<i32, RegistryError> {
         let path = path + if normalize { "?normalize=true" } else { "" };
         whole(&self.servers.ask(&path, Some(&schema.to_json())).await?, "id")
@@ -267,6 +285,9 @@ impl RegistryClient {
         Ok((!is_compatible).then(|| messages.filter_map(Value::as_str).map(str::to_owned).collect()))
     }
 }
+
+/// The code for a subject without settings of its own.
+const NO_SUBJECT_SETTINGS: u64 = 40408;
 
 fn config_path(subject: Option<&Subject>) -> String {
     subject.map_or_else(|| "/config".to_owned(), |subject| format!("/config/{}", encoded(subject)))

@@ -11,7 +11,7 @@ use raftsman_types::{BrokerId, TopicPartition, listed};
 use super::BalanceArguments;
 use super::drain;
 use super::interrupt::{INTERRUPTED, Interrupt};
-use super::limits::{self, LOOK_EVERY, WAIT_TIMEOUT};
+use super::limits::{self, LOOK_EVERY, Throttles, WAIT_TIMEOUT};
 use super::progress::Progress;
 use super::survey::ClusterSnapshot;
 use super::tables;
@@ -35,12 +35,12 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
-    let mut plans = 1;
+    let (mut plans, mut throttles, is_resumed) = (1, Throttles::default(), !survey.moving.is_empty());
     while !interrupt.is_asked() && (!planned.moves.is_empty() || !survey.moving.is_empty()) {
         say!("");
         let mut run = PlanExecution::new(client, &survey, &planned);
         let ended = match arguments.throttle {
-            Some(rate) => run.limit(rate).await,
+            Some(rate) => run.limit(&mut throttles, rate).await,
             None => Ok(()),
         };
         let ended = match ended {
@@ -49,10 +49,10 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
         };
         if ended.is_err() || interrupt.is_asked() {
             run.progress.end();
-            return run.abandon(ended).await;
+            return run.abandon(ended, &throttles).await;
         }
         if run.moved == 0 {
-            limits::remove(client).await?;
+            throttles.undo(client).await?;
             return Err(Failure::Message("Nothing could be moved.".to_owned()));
         }
         // Pause, because the broker that is asked next may learn of the last move with a short delay.
@@ -64,7 +64,10 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
             planned.moves.retain(|moved| moved.reason == Reason::Drain);
         }
     }
-    limits::remove(client).await?;
+    throttles.undo(client).await?;
+    if is_resumed {
+        say!("\nIf the earlier moves had throttles, they are kept. `raftsman balance --cancel` removes them.");
+    }
     if interrupt.is_asked() {
         return Ok(ExitCode::from(INTERRUPTED));
     }
@@ -126,7 +129,7 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
             count(left, "move")
         )));
     }
-    if limits::remove(client).await? {
+    if limits::remove_leftovers(client).await? {
         say!("The limits for moving replicas are removed.");
     }
     drain::name_cordoned(client, servers).await;
@@ -227,7 +230,7 @@ impl<'a> PlanExecution<'a> {
     }
 
     /// Sets the replication throttles for all moves of this run.
-    async fn limit(&self, rate: i64) -> Result<(), Failure> {
+    async fn limit(&self, throttles: &mut Throttles, rate: i64) -> Result<(), Failure> {
         let mut wanted: BTreeMap<TopicPartition, Vec<i32>> = self.waiting.iter().cloned().collect();
         let mut current: BTreeMap<_, _> = wanted.keys().map(|at| (at.clone(), self.current(at))).collect();
         for moved in &self.survey.moving {
@@ -235,7 +238,7 @@ impl<'a> PlanExecution<'a> {
             let old = moved.replicas.iter().copied().filter(|id| !moved.adding.contains(id)).collect();
             current.insert(moved.at.clone(), old);
         }
-        limits::set(self.client, &wanted, &current, rate).await
+        throttles.set(self.client, &wanted, &current, rate).await
     }
 
     async fn carry_out(&mut self, interrupt: &mut Interrupt) -> Result<(), Failure> {
@@ -369,12 +372,12 @@ impl<'a> PlanExecution<'a> {
     }
 
     /// Cancels what is under way, after an error or at the user's wish.
-    async fn abandon(self, ended: Result<(), Failure>) -> Result<ExitCode, Failure> {
+    async fn abandon(self, ended: Result<(), Failure>, throttles: &Throttles) -> Result<ExitCode, Failure> {
         let under_way: BTreeSet<TopicPartition> = self.under_way.into_keys().collect();
         let taken_back = async {
             let left = take_back(self.client, &under_way).await?;
-            if left == 0 && self.client.list_reassignments().await?.is_empty() {
-                limits::remove(self.client).await?;
+            if left == 0 {
+                throttles.undo(self.client).await?;
             }
             Ok::<usize, Failure>(left)
         };

@@ -19,34 +19,93 @@ pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Topics whose settings are asked for at once.
 const TOPICS_AT_ONCE: usize = 200;
 
-/// Limits what each broker sends and receives for these partitions. `current` has their replicas now.
-pub async fn set(client: &Client, wanted: &Assignment, current: &Assignment, rate: i64) -> Result<(), Failure> {
-    let replicas = throttled_replicas(wanted, current);
-    let names: Vec<&str> = replicas.keys().copied().collect();
-    let known = settings_of(client, &names).await?;
-    for (topic, (leaders, followers)) in replicas {
-        let entries = known.get(topic).map_or(&[][..], Vec::as_slice);
-        let changes = [(LEADERS, leaders), (FOLLOWERS, followers)].into_iter().filter_map(|(name, listed)| {
-            let before = entries.iter().find(|entry| entry.name == name).and_then(|entry| entry.value.as_deref());
-            let listed = merged(before.unwrap_or_default(), &listed)?;
-            Some(ConfigChange::Set(name.to_owned(), listed))
-        });
-        let changes: Vec<ConfigChange> = changes.collect();
-        if !changes.is_empty() {
+/// The throttles that this command has set, so that it can undo exactly those.
+#[derive(Default)]
+pub struct Throttles {
+    /// The replicas that were added to each topic's lists.
+    replicas: BTreeMap<(String, &'static str), Vec<String>>,
+    /// The rates that each broker had before, in the order of `RATES`.
+    rates: BTreeMap<i32, [Option<String>; 2]>,
+}
+
+impl Throttles {
+    /// Limits what each broker sends and receives for these partitions. `current` has their replicas now.
+    pub async fn set(
+        &mut self,
+        client: &Client,
+        wanted: &Assignment,
+        current: &Assignment,
+        rate: i64,
+    ) -> Result<(), Failure> {
+        let replicas = throttled_replicas(wanted, current);
+        let known = settings_of(client, &Vec::from_iter(replicas.keys().copied())).await?;
+        for (topic, (leaders, followers)) in replicas {
+            let mut changes = Vec::new();
+            for (name, mut added) in [(LEADERS, leaders), (FOLLOWERS, followers)] {
+                let before = listed(known.get(topic), name);
+                added.retain(|replica| !before.contains(replica));
+                if !added.is_empty() && !is_for_all(&before) {
+                    self.replicas.entry((topic.to_owned(), name)).or_default().extend(added.iter().cloned());
+                    changes.push(ConfigChange::Set(name.to_owned(), [before, added].concat().join(",")));
+                }
+            }
             alter(client, &of(ResourceKind::Topic, topic), &changes).await?;
         }
+        let live = client.metadata().brokers.keys().copied().collect::<BTreeSet<i32>>();
+        let concerned: BTreeSet<i32> = wanted.values().chain(current.values()).flatten().copied().collect();
+        for id in concerned.intersection(&live) {
+            let broker = of(ResourceKind::Broker, &id.to_string());
+            let entries = client.describe_configs(&broker).await?;
+            let own =
+                |name| entries.iter().find(|it| it.name == name && it.source == ConfigSource::BROKER)?.value.clone();
+            self.rates.entry(*id).or_insert_with(|| RATES.map(own));
+            alter(client, &broker, &RATES.map(|name| ConfigChange::Set(name.to_owned(), rate.to_string()))).await?;
+        }
+        Ok(())
     }
-    let live = client.metadata().brokers.keys().copied().collect::<BTreeSet<i32>>();
-    let concerned: BTreeSet<i32> = wanted.values().chain(current.values()).flatten().copied().collect();
-    for id in concerned.intersection(&live) {
-        let changes = RATES.map(|name| ConfigChange::Set(name.to_owned(), rate.to_string()));
-        alter(client, &of(ResourceKind::Broker, &id.to_string()), &changes).await?;
+
+    /// Removes the added replicas from the lists as they are now, and gives the brokers their earlier rates.
+    pub async fn undo(&self, client: &Client) -> Result<(), Failure> {
+        let change = |name: &str, value: Option<String>| match value {
+            Some(value) => ConfigChange::Set(name.to_owned(), value),
+            None => ConfigChange::Delete(name.to_owned()),
+        };
+        for (id, [leader, follower]) in &self.rates {
+            let broker = of(ResourceKind::Broker, &id.to_string());
+            let changes = [change(RATES[0], leader.clone()), change(RATES[1], follower.clone())];
+            match alter(client, &broker, &changes).await {
+                Err(error) if is_down(&error) => client.alter_configs_through(None, &broker, &changes).await?,
+                altered => altered?,
+            }
+        }
+        let topics = Vec::from_iter(BTreeSet::from_iter(self.replicas.keys().map(|(topic, _)| topic.as_str())));
+        let known = settings_of(client, &topics).await?;
+        for ((topic, name), added) in self.replicas.iter().filter(|((topic, _), _)| known.contains_key(topic.as_str()))
+        {
+            let mut kept = listed(known.get(topic.as_str()), name);
+            kept.retain(|replica| !added.contains(replica));
+            let kept = (!kept.is_empty()).then(|| kept.join(","));
+            alter(client, &of(ResourceKind::Topic, topic), &[change(name, kept)]).await?;
+        }
+        Ok(())
     }
-    Ok(())
+}
+
+/// The replicas in one of a topic's lists.
+fn listed(settings: Option<&Vec<ConfigEntry>>, name: &str) -> Vec<String> {
+    let list = settings.into_iter().flatten().find(|entry| entry.name == name).and_then(|entry| entry.value.as_deref());
+    list.unwrap_or_default().split(',').map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect()
+}
+
+fn is_for_all(listed: &[String]) -> bool {
+    listed.iter().any(|replica| replica == "*")
 }
 
 /// Changes settings, and repeats that while the outcome is unknown or no controller responds.
 async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChange]) -> Result<(), ClientError> {
+    if changes.is_empty() {
+        return Ok(());
+    }
     let began = Instant::now();
     loop {
         match client.alter_configs(resource, changes).await {
@@ -60,57 +119,27 @@ async fn alter(client: &Client, resource: &ConfigResource, changes: &[ConfigChan
     }
 }
 
-/// Returns the list `before` with the replicas in `more` added, or `None` if the list already covers all of them.
-fn merged(before: &str, more: &[String]) -> Option<String> {
-    let known: Vec<&str> = before.split(',').map(str::trim).filter(|replica| !replica.is_empty()).collect();
-    let missing: Vec<&str> = more.iter().map(String::as_str).filter(|replica| !known.contains(replica)).collect();
-    let is_complete = known.contains(&"*") || missing.is_empty();
-    (!is_complete).then(|| [known, missing].concat().join(","))
-}
-
-/// Removes the throttles of individual brokers and replicas, including those that an earlier command has left behind.
-/// Throttles for all brokers, and for all replicas of a topic (`*`), are kept, because they were not set for a
-/// reassignment. Returns whether there were any throttles to remove.
-pub async fn remove(client: &Client) -> Result<bool, Failure> {
+/// Removes the throttles of individual replicas, as reassignments use them, also those that a killed command has left.
+/// The brokers' rates go with them, unless a topic throttles all its replicas. Returns whether there were any.
+pub async fn remove_leftovers(client: &Client) -> Result<bool, Failure> {
     let metadata = client.describe_topics(None).await?;
-    let mut found = false;
-    for id in metadata.brokers.keys() {
-        let resource = of(ResourceKind::Broker, &id.to_string());
-        let entries = match client.describe_configs(&resource).await {
-            Ok(entries) => entries,
-            Err(error) if is_down(&error) => {
-                delete_on_broker(client, *id, &RATES).await?;
-                continue;
+    let (mut found, mut needs_rates) = (false, false);
+    for (topic, entries) in settings_of(client, &Vec::from_iter(metadata.topics.keys().map(|name| &**name))).await? {
+        let mut changes = Vec::new();
+        for name in [LEADERS, FOLLOWERS] {
+            let replicas = listed(Some(&entries), name);
+            needs_rates |= is_for_all(&replicas);
+            if !replicas.is_empty() && !is_for_all(&replicas) {
+                changes.push(ConfigChange::Delete(name.to_owned()));
             }
-            Err(error) => return Err(error.into()),
-        };
-        let limited = |entry: &&ConfigEntry| entry.source == ConfigSource::BROKER && RATES.contains(&&*entry.name);
-        match delete(client, &resource, entries.iter().filter(limited)).await {
-            Err(Failure::Client(error)) if is_down(&error) => delete_on_broker(client, *id, &RATES).await?,
-            deleted => found |= deleted?,
         }
+        found |= !changes.is_empty();
+        alter(client, &of(ResourceKind::Topic, topic), &changes).await?;
     }
-    let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
-    for (topic, entries) in settings_of(client, &names).await? {
-        let limited = |entry: &&ConfigEntry| {
-            let value = entry.value.as_deref().unwrap_or_default().trim();
-            [LEADERS, FOLLOWERS].contains(&&*entry.name) && !["", "*"].contains(&value)
-        };
-        found |= delete(client, &of(ResourceKind::Topic, topic), entries.iter().filter(limited)).await?;
+    for id in metadata.brokers.keys().filter(|_| found && !needs_rates) {
+        delete_on_broker(client, *id, &RATES).await?;
     }
     Ok(found)
-}
-
-async fn delete(
-    client: &Client,
-    resource: &ConfigResource,
-    entries: impl Iterator<Item = &ConfigEntry>,
-) -> Result<bool, Failure> {
-    let changes: Vec<ConfigChange> = entries.map(|entry| ConfigChange::Delete(entry.name.clone())).collect();
-    if !changes.is_empty() {
-        alter(client, resource, &changes).await?;
-    }
-    Ok(!changes.is_empty())
 }
 
 /// The settings of topics by name. One that is deleted meanwhile is left out.
@@ -138,18 +167,4 @@ async fn settings_of<'a>(client: &Client, names: &[&'a str]) -> Result<BTreeMap<
 
 fn of(kind: ResourceKind, name: &str) -> ConfigResource {
     ConfigResource { kind, name: name.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn replicas_join_those_that_are_limited_already() {
-        let more = ["0:1".to_owned(), "0:2".to_owned()];
-        assert_eq!(merged("", &more).as_deref(), Some("0:1,0:2"));
-        assert_eq!(merged("3:1, 0:1", &more).as_deref(), Some("3:1,0:1,0:2"));
-        assert_eq!(merged("0:2,0:1", &more), None);
-        assert_eq!(merged(" * ", &more), None);
-    }
 }

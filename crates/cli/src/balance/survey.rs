@@ -5,6 +5,7 @@ use futures::future::join_all;
 use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MAX_BYTES, Partition, Plan, Space, add_replicas, plan};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
+use raftsman_cli_support::visibility::all_topics;
 use raftsman_client::{
     Client, ClientError, ConfigResource, Disk, Metadata, Reassignment, RegisteredBroker, ResourceKind,
 };
@@ -39,7 +40,10 @@ impl ClusterSnapshot {
     /// # Errors
     /// The cluster does not respond, or a broker that is to leave is unknown.
     pub async fn take(client: &Client, arguments: &BalanceArguments) -> Result<ClusterSnapshot, Failure> {
-        let metadata = client.describe_topics(None).await?;
+        let metadata = match arguments.only_topics.is_empty() {
+            true => all_topics(client).await?,
+            false => client.describe_topics(None).await?,
+        };
         let registered = client.registered_brokers().await?;
         let moving = client.list_reassignments().await?;
         // Refresh the metadata, so that the client knows the addresses of all brokers.

@@ -13,6 +13,7 @@ const ENTRY_BYTES: usize = 72;
 
 #[derive(Default)]
 pub struct Latest {
+    /// The newest offset of each key that has a value and has not been printed yet.
     offsets: BTreeMap<Box<[u8]>, i64>,
     bytes: usize,
     without_key: usize,
@@ -27,9 +28,13 @@ impl Latest {
             return Ok(false);
         };
         if self.is_complete {
-            return Ok(record.value.is_some() && self.offsets.get(key) == Some(&record.offset));
+            // If compaction has removed the noted record, the key's next one takes its place.
+            let is_due = self.offsets.get(key).is_some_and(|noted| record.offset >= *noted);
+            return Ok(is_due && self.offsets.remove(key).is_some() && record.value.is_some());
         }
-        if self.offsets.insert(key.into(), record.offset).is_none() {
+        if record.value.is_none() {
+            self.bytes -= self.offsets.remove(key).map_or(0, |_| key.len() + ENTRY_BYTES);
+        } else if self.offsets.insert(key.into(), record.offset).is_none() {
             self.bytes += key.len() + ENTRY_BYTES;
         }
         if self.bytes > MAX_BYTES {
@@ -40,6 +45,10 @@ impl Latest {
             )));
         }
         Ok(false)
+    }
+
+    pub fn unprinted(&self) -> usize {
+        self.offsets.len()
     }
 
     pub fn finish_collecting(&mut self, at: &TopicPartition) {

@@ -1,15 +1,16 @@
 //! `raftsman consume`: searches a topic as the console does, or follows it as the console consumer does.
 
+mod bounded;
 mod latest;
 mod printer;
 
 use std::process::ExitCode;
-use std::time::Instant;
 
 use clap::Args;
+use raftsman_cli_support::delivery::check_reader;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::{ClientProperties, block_on, log_offsets, report_unreachable, report_unserved};
+use raftsman_cli_support::kafka::{ClientProperties, block_on, report_unreachable, report_unserved};
 use raftsman_cli_support::output::complain;
 use raftsman_cli_support::signals::EndSignals;
 use raftsman_client::scan::{Cursor, Direction, ScanOptions, Status, statuses};
@@ -17,18 +18,18 @@ use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, OffsetAt, Offsets
 use raftsman_kafka_tools::console_consumer::{ConsumerArguments, POLL, Source};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::readable::FieldFilter;
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::ErrorCode;
 
 use crate::client_arguments::ClientArguments;
 use crate::denial::explained;
 use crate::position::{is_reversed, now_ms, plan, position};
-use crate::topics::lookup::{LogRanges, find_partitions};
-use latest::Latest;
+use crate::topics::lookup::{LogRanges, check_not_recreated, find_partitions, find_topic, is_compacted};
+use bounded::BoundedRead;
 use printer::Printer;
 
 #[derive(Debug, Args)]
 #[command(after_help = r#"Records with an Avro, Protobuf or JSON schema are shown and filtered as JSON.
-Records of aborted and open transactions are marked.
+Records of aborted and open transactions are marked. --values, --group and --latest read only committed records.
 
 Examples:
   raftsman consume orders
@@ -88,12 +89,15 @@ fn filter(text: &str) -> Result<FieldFilter, String> {
 
 pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     if arguments.until.is_some_and(|until| is_reversed(arguments.from, until)) {
-        complain!("WARN the range is reversed: --from is later than --until, so no record is in it");
+        return Err(Failure::Usage("the range is reversed: --from is later than --until".to_owned()));
     }
     let target = arguments.client.resolve()?;
     let mut properties = target.properties(&arguments.client.command_property)?;
     properties.set("group.id", arguments.group.as_ref());
     properties.set("isolation.level", (arguments.read_committed || arguments.latest).then_some("read_committed"));
+    if arguments.values || arguments.group.is_some() {
+        properties.set_default("isolation.level", "read_committed");
+    }
     properties.set_default("auto.offset.reset", "earliest");
     block_on(async {
         let client = &target.connect(properties.client_options("raftsman-consume")?).await?;
@@ -117,10 +121,12 @@ fn with_queue_hint(failure: Failure) -> Failure {
 
 async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Result<ExitCode, Failure> {
     let Printer { client, arguments, .. } = *printer;
+    let topic = find_topic(client, &arguments.topic).await?;
     let partitions = find_partitions(client, &arguments.topic, &arguments.partition).await?;
     let options = properties.consumer_options()?;
     if arguments.group.is_some() {
-        let member = ConsumerArguments { topic: Some(arguments.topic.clone()), ..ConsumerArguments::default() };
+        let (topic, max_messages) = (Some(arguments.topic.clone()), arguments.max_messages.map(|most| most as u64));
+        let member = ConsumerArguments { topic, max_messages, ..ConsumerArguments::default() };
         return follow(printer, Source::open(client.clone(), &member, properties).await?, options.read_committed).await;
     }
     properties.warn_of_unused("the consumer");
@@ -142,17 +148,19 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
     }
     let ends = offsets_at(client, arguments.until.unwrap_or(ResetTo::Current), &ranges, scan_options).await?;
     printer.offsets_left = starts.values().zip(ends.values()).map(|(from, end)| (end - from).max(0)).sum();
+    let reads_on = arguments.until.is_none() && is_compacted(client, &arguments.topic).await != Some(false);
+    let mut bounded = BoundedRead::new(printer, scan_options, reads_on);
     for ((at, from), end) in starts.into_iter().zip(ends.into_values()) {
-        if arguments.latest {
-            printer.offsets_left += (end - from).max(0);
-            printer.latest = Some(Latest::default());
-            scan(printer, at.clone(), from..end, &scan_options).await?;
-            printer.latest.iter_mut().for_each(|latest| latest.finish_collecting(&at));
-        }
-        scan(printer, at, from..end, &scan_options).await?;
+        bounded.read(&at, from..end).await?;
     }
-    ranges.check_complete().map_err(|why| Failure::Message(format!("records may be missing, because {why}")))?;
-    Ok(ExitCode::SUCCESS)
+    check_not_recreated(client, &arguments.topic, &topic, "the records may be of both topics").await?;
+    let mut omissions = bounded.omissions;
+    omissions.extend(ranges.check_complete().err().map(|why| why.to_string()));
+    omissions.dedup();
+    if omissions.is_empty() {
+        return Ok(ExitCode::SUCCESS);
+    }
+    Err(Failure::Message(format!("records may be missing, because {}", omissions.join(",\nand "))))
 }
 
 /// An offset for each partition whose end is known.
@@ -180,43 +188,6 @@ async fn offsets_at(
     Ok(offsets)
 }
 
-async fn scan(
-    printer: &mut Printer<'_>,
-    at: TopicPartition,
-    range: std::ops::Range<i64>,
-    options: &ScanOptions,
-) -> Result<(), Failure> {
-    let (client, mut progressed) = (printer.client, Instant::now());
-    let mut cursor = Cursor::new(at.clone(), range.start, range.end);
-    while !cursor.is_done(Direction::Forward) && !printer.is_done() {
-        let from = cursor.position;
-        let piece = match cursor.peek(options, client).await {
-            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-                let start = log_offsets(client, vec![at.clone()], OffsetAt::Earliest).await?.remove(&at);
-                cursor.position = start.filter(|start| *start > from).ok_or(error)?;
-                complain!("WARN the records of {at} before offset {} were deleted in the meantime", cursor.position);
-                continue;
-            }
-            piece => piece?,
-        };
-        printer.offsets_left -= piece.next - from;
-        printer.print(&piece.records).await?;
-        cursor.advance(&piece, piece.records.len(), Direction::Forward);
-        if !cursor.is_held_back {
-            progressed = Instant::now();
-        } else if options.read_committed {
-            complain!("WARN an open transaction holds back the records of {at} from offset {from}");
-        } else if progressed.elapsed() > client.options().api_timeout {
-            return Err(Failure::Message(format!("the leader of {at} returns no records from offset {from}")));
-        } else {
-            // A new leader's high watermark can be behind for a moment.
-            tokio::time::sleep(client.options().retry_backoff).await;
-            cursor = Cursor::new(at.clone(), from, range.end);
-        }
-    }
-    Ok(())
-}
-
 async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: bool) -> Result<ExitCode, Failure> {
     report_unreachable(printer.client);
     report_unserved(printer.client);
@@ -228,7 +199,8 @@ async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: b
     let mut signals = EndSignals::listen()?;
     let printing = async {
         while !printer.is_done() {
-            let records = with_statuses(source.poll(POLL).await?, checker.as_ref()).await;
+            check_reader()?;
+            let records = with_statuses(source.poll(POLL).await?, checker.as_ref()).await?;
             let processed = printer.print(&records).await?;
             records[..processed].iter().for_each(|(record, _)| source.processed(record));
             printer.warn_of_mismatches();
@@ -246,14 +218,19 @@ async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: b
 }
 
 /// Without a `checker`, the records are known to be committed.
-async fn with_statuses(records: Vec<ConsumerRecord>, checker: Option<&Client>) -> Vec<(ConsumerRecord, Status)> {
+async fn with_statuses(
+    records: Vec<ConsumerRecord>,
+    checker: Option<&Client>,
+) -> Result<Vec<(ConsumerRecord, Status)>, Failure> {
     let mut found = Vec::new();
     for run in records.chunk_by(|a, b| a.partition == b.partition && a.offset < b.offset) {
         let Some(client) = checker else { break };
-        found.extend(statuses(client, run, client.options().api_timeout).await.unwrap_or_else(|error| {
-            complain!("WARN aborted records of partition {} may be unmarked: {error}", run[0].partition);
-            vec![Status::Committed; run.len()]
-        }));
+        found.extend(statuses(client, run, client.options().api_timeout).await.map_err(|error| {
+            Failure::Message(format!(
+                "it is unknown which records of partition {} are aborted: {error}",
+                run[0].partition
+            ))
+        })?);
     }
-    records.into_iter().zip(found.into_iter().chain(std::iter::repeat(Status::Committed))).collect()
+    Ok(records.into_iter().zip(found.into_iter().chain(std::iter::repeat(Status::Committed))).collect())
 }

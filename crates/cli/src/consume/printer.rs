@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{IsTerminal, stdout};
 
 use raftsman_cli_support::addressing::Target;
+use raftsman_cli_support::delivery::is_pipe;
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
@@ -12,7 +13,6 @@ use raftsman_client::{Client, ConsumerRecord};
 use raftsman_kafka_tools::console_consumer::{Decoder, OUTPUT_BYTES, names_schema, write_out};
 use raftsman_schemas::readable::{FieldFilter, FieldPath};
 use raftsman_schemas::registry::wire::Part;
-use rustix::fs::{FileType, fstat};
 
 use super::Arguments;
 use super::latest::Latest;
@@ -47,8 +47,6 @@ pub struct Printer<'a> {
 impl<'a> Printer<'a> {
     pub fn new(arguments: &'a Arguments, target: &'a Target, client: &'a Client) -> Printer<'a> {
         let is_terminal = stdout().is_terminal();
-        // The program behind a pipe may use the terminal itself.
-        let is_no_pipe = fstat(stdout()).is_ok_and(|it| FileType::from_raw_mode(it.st_mode) != FileType::Fifo);
         Printer {
             arguments,
             target,
@@ -57,7 +55,8 @@ impl<'a> Printer<'a> {
             latest: None,
             decoder: None,
             is_terminal,
-            progress: Progress::new(is_no_pipe),
+            // The program behind a pipe may use the terminal itself.
+            progress: Progress::new(!is_pipe()),
             warned: BTreeSet::new(),
             scanned: 0,
             printed: 0,

@@ -19,6 +19,7 @@ use raftsman_types::listed;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::execute::{Batch, batches};
+use super::identity::read_identity;
 use super::lockout;
 use super::plan::{Change, Plan, plan};
 use super::queues::complete_queues;
@@ -185,7 +186,7 @@ async fn read_plan(client: &Client, spec: &Spec, arguments: &Arguments) -> Resul
     }
     let mut plan = arguments.plan(spec, &reader.state);
     if plan.changes.iter().any(|change| lockout::cluster_acl(change).is_some()) {
-        lockout::check(&mut plan, &reader.state, &reader.read_identity().await?);
+        lockout::check(&mut plan, &reader.state, &read_identity(client).await?);
     }
     Ok((reader.state, plan))
 }

@@ -48,6 +48,19 @@ pub fn cluster_acl(change: &Change) -> Option<&Acl> {
     }
 }
 
+/// Whether the change certainly locks the caller out, or may do so and leaves no ACL for an administrator.
+pub fn locks_out(present: &BTreeSet<Acl>, created: &BTreeSet<Acl>, deleted: &BTreeSet<Acl>, caller: &Identity) -> bool {
+    let change = |acl: &Acl, action| Change { subject: Subject::Acl(acl.clone()), action, risk: None };
+    let creations = created.iter().map(|acl| change(acl, Action::CreateAcl));
+    let changes = creations.chain(deleted.iter().map(|acl| change(acl, Action::DeleteAcl))).collect();
+    let mut plan = Plan { changes, ..Plan::default() };
+    check(&mut plan, &State { acls: Some(present.clone()), ..State::default() }, caller);
+    let after = present.union(created).filter(|acl| is_of_cluster(acl) && !deleted.contains(*acl));
+    let after = ClusterAcls { acls: after.collect(), allows_everyone: false };
+    let has_administrator = after.acls.iter().any(|acl| after.permits(&acl.principal, &acl.host, Operation::Alter));
+    plan.lockout.is_some() || !(plan.warnings.is_empty() || has_administrator)
+}
+
 /// Warns if the plan may lock the caller out. If the lockout is certain, the plan requires a flag.
 pub fn check(plan: &mut Plan, state: &State, caller: &Identity) {
     if caller.is_exempt == Some(true) {

@@ -6,8 +6,8 @@ use std::fmt;
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::output::count;
 use raftsman_client::QuotaEntity;
-use raftsman_metadata::{Acl, Mirror, Operation, PatternType, Permission, ResourceType};
-use raftsman_types::{listed, validate_topic_name};
+use raftsman_metadata::{Acl, Mirror, PatternType, Permission, ResourceType};
+use raftsman_types::listed;
 
 use super::risk::{self, Flag, Protected, Risk};
 use super::spec::{ANY_USER, Problem, Settings, Spec, Subject, Topic};
@@ -230,7 +230,13 @@ impl Plan {
         let protected = Protected::by(present);
         for acl in wanted {
             let subject = Subject::Acl(acl.clone());
-            self.warnings.extend(why_ineffective(acl).map(|reason| format!("{subject} has no effect: {reason}")));
+            match acl.why_ineffective() {
+                Some(why) if acl.permission == Permission::Deny && !present.contains(acl) => {
+                    self.reject(&subject, "name", format!("it has no effect: {why}"));
+                }
+                // An exported file has the cluster's ineffective entries too.
+                why => self.warnings.extend(why.map(|why| format!("{subject} has no effect: {why}"))),
+            }
             if !present.contains(acl) {
                 let risk = risk::of_new_acl(acl, &protected, allows_everyone);
                 self.changes.push(Change { subject, action: Action::CreateAcl, risk });
@@ -284,31 +290,4 @@ fn owned_resources(spec: &Spec) -> BTreeSet<(ResourceType, PatternType, &str)> {
     resources.extend(spec.topics.iter().flatten().map(|(name, _)| (ResourceType::Topic, literal, name.as_str())));
     resources.extend(spec.groups.iter().flatten().map(|(name, _)| (ResourceType::Group, literal, name.as_str())));
     resources
-}
-
-/// Brokers accept these ACLs, so an exported file may have them, but they match no request.
-fn why_ineffective(acl: &Acl) -> Option<&'static str> {
-    let (principal_type, user) = acl.principal.split_once(':')?;
-    if principal_type != "User" && principal_type.eq_ignore_ascii_case("User") {
-        Some("the principal type is spelled User")
-    } else if principal_type != "Group" && principal_type.eq_ignore_ascii_case("Group") {
-        Some("the principal type is spelled Group")
-    } else if acl.user_group() == Some("*") {
-        Some("Group:* is not a wildcard. For everybody, write User:*")
-    } else if user.trim() != user {
-        Some("the principal has a blank before or after its name")
-    } else if !Acl::is_valid_host(&acl.host) {
-        Some("a host must be an IP address, a network or *")
-    } else if acl.name.ends_with('*') && (acl.name.len() > 1 || acl.pattern_type == PatternType::Prefixed) {
-        Some("* is a wildcard only as a whole literal name. For a prefix, omit the * and write pattern: prefixed")
-    } else if acl.resource_type == ResourceType::Topic
-        && !["*", ".", ".."].contains(&&*acl.name)
-        && validate_topic_name(&acl.name).is_err()
-    {
-        Some("no topic can have this name. For several topics, write several entries")
-    } else if acl.operation != Operation::All && !acl.resource_type.operations().contains(&acl.operation) {
-        Some("this type of resource has no such operation")
-    } else {
-        None
-    }
 }

@@ -4,20 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raftsman_cli_support::failure::Failure;
-use raftsman_client::{
-    AclCreation, Client, ClientError, ConfigEntry, ConfigResource, DeleteAclsFilter, Lane, ResourceKind, link_status,
-};
-use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
+use raftsman_cli_support::visibility::may_describe_any_topic;
+use raftsman_client::{Client, ClientError, DeleteAclsFilter, Lane, ResourceKind, link_status};
+use raftsman_kafka_tools::acls::known_acl;
+use raftsman_metadata::AclFilter;
 use raftsman_protocol::EncodeError;
-use raftsman_sasl::Mechanism;
-use raftsman_settings::node;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
+use super::identity::Authorization;
 use super::risk;
 use super::spec::{Settings, Spec, Topic, is_internal};
-use super::state::{Config, Identity, State, TopicState};
-use super::values::{Scope, boolean, is_operational, normalize_entity};
+use super::state::{Config, State, TopicState};
+use super::values::{Scope, is_operational, normalize_entity};
 
 /// With synonyms, the settings of a topic take about 4 kB of a response.
 const MAX_NAMES_PER_REQUEST: usize = 500;
@@ -96,33 +95,13 @@ impl<'a> Reader<'a> {
         if let Some(acls) = spec.acls.as_ref().filter(|acls| prunes || !acls.is_empty()) {
             reader.read_acls().await?;
             if reader.state.acls.as_ref().is_some_and(|present| !acls.is_subset(present)) {
-                reader.state.allows_everyone = broker_settings(client).await.and_then(|it| allows_everyone(&it));
+                reader.state.allows_everyone = Authorization::read(client).await.allows_everyone;
             }
         }
         if spec.quotas.as_ref().is_some_and(|quotas| prunes || !quotas.is_empty()) {
             reader.read_quotas().await?;
         }
         Ok(reader)
-    }
-
-    pub async fn read_identity(&self) -> Result<Identity, Failure> {
-        let security = &self.client.options().security;
-        let principal = match security.auth() {
-            Some(credentials) => credentials.user_name().map(|name| format!("User:{name}")),
-            None => security.tls().is_none().then(|| "User:ANONYMOUS".to_owned()),
-        };
-        let settings = broker_settings(self.client).await;
-        let is_exempt = match self.may_describe_any_topic().await? {
-            true => settings.as_deref().and_then(|settings| is_exempt(settings, principal.as_deref())),
-            false => Some(false),
-        };
-        let may_have_groups = security.auth().is_some_and(|auth| auth.mechanism() == Mechanism::OauthBearer);
-        Ok(Identity {
-            principal,
-            may_have_groups,
-            is_exempt,
-            allows_everyone: settings.as_deref().and_then(allows_everyone),
-        })
     }
 
     async fn read_declared_topics(&mut self, topics: &BTreeMap<String, Topic>) -> Result<(), Failure> {
@@ -159,7 +138,7 @@ impl<'a> Reader<'a> {
             Err(error) if is_denied(&error) || is_unsupported(&error) => {
                 if is_denied(&error) {
                     self.gaps.push("topics may be missing: listing all needs DescribeConfigs on the cluster".into());
-                } else if !self.may_describe_any_topic().await? {
+                } else if !may_describe_any_topic(self.client).await? {
                     self.gaps.push("topics may be missing: listing all needs Describe on the topic *".into());
                 }
                 self.client.describe_topics(None).await?.topics.keys().map(ToString::to_string).collect()
@@ -168,13 +147,6 @@ impl<'a> Reader<'a> {
         };
         names.retain(|name| !is_internal(name));
         Ok(names)
-    }
-
-    /// Only a wildcard ACL matches a random name.
-    async fn may_describe_any_topic(&self) -> Result<bool, Failure> {
-        let name = format!("{:x}", rand::random::<u128>());
-        let described = self.client.describe_topics(Some(&[&name])).await?;
-        Ok(described.topics.values().all(|topic| topic.error != ErrorCode::TopicAuthorizationFailed))
     }
 
     /// Reads those of the topics that exist. `may_be_moving` says whether a reassignment can explain replica counts.
@@ -360,51 +332,4 @@ fn distinct(counts: &[usize]) -> BTreeSet<usize> {
     let mut distinct = BTreeSet::new();
     distinct.extend(counts);
     distinct
-}
-
-pub(crate) fn known_acl(acl: &AclCreation) -> Option<Acl> {
-    Some(Acl {
-        principal: acl.principal.as_str().into(),
-        resource_type: ResourceType::from_code(acl.resource_type)?,
-        name: acl.resource_name.as_str().into(),
-        pattern_type: PatternType::from_code(acl.resource_pattern_type)?,
-        host: acl.host.as_str().into(),
-        operation: Operation::from_code(acl.operation)?,
-        permission: Permission::from_code(acl.permission_type)?,
-    })
-}
-
-/// `None` if the broker hides the value, as Kafka does with the authorizer's settings.
-fn value_or<'a>(settings: &'a [ConfigEntry], name: &str, default: &'a str) -> Option<&'a str> {
-    let entry = settings.iter().find(|entry| entry.name == name && (entry.is_sensitive || entry.value.is_some()));
-    entry.map_or(Some(default), |entry| entry.value.as_deref().map(str::trim))
-}
-
-fn allows_everyone(settings: &[ConfigEntry]) -> Option<bool> {
-    boolean(value_or(settings, node::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name(), "false")?)
-}
-
-fn is_exempt(settings: &[ConfigEntry], principal: Option<&str>) -> Option<bool> {
-    if boolean(value_or(settings, node::AUTHORIZER_LOG_ONLY.name(), "false")?)? {
-        return Some(true);
-    }
-    match value_or(settings, node::SUPER_USERS.name(), "")? {
-        "" => Some(false),
-        // A listener without authentication can give its clients another principal.
-        _ if settings.iter().any(|entry| entry.name.ends_with(node::FIXED_PRINCIPAL.name())) => None,
-        users => principal.map(|principal| users.split(';').any(|user| user.trim() == principal)),
-    }
-}
-
-/// The settings of the first broker that responds, if the user may read them.
-async fn broker_settings(client: &Client) -> Option<Vec<ConfigEntry>> {
-    for node_id in client.metadata().brokers.keys() {
-        let resource = ConfigResource { kind: ResourceKind::Broker, name: node_id.to_string() };
-        match client.describe_configs(&resource).await {
-            Ok(entries) => return Some(entries),
-            Err(error) if is_denied(&error) => return None,
-            Err(_) => {}
-        }
-    }
-    None
 }

@@ -101,10 +101,9 @@ pub fn setting_with_units(text: &str) -> Result<(String, String), String> {
 
 /// Converts a duration or size to the unit with which the setting's name ends.
 fn with_unit(name: &str, value: &str) -> Result<i64, &'static str> {
-    let may_mean_months = value.split(|it: char| !it.is_alphabetic()).any(|unit| unit == "M");
     match name.rsplit('.').next() {
-        Some("ms") => age_ms(&value.to_ascii_lowercase())
-            .filter(|ms| *ms < MAX_EXACT_INTEGER && !may_mean_months && !may_group_thousands(value))
+        Some("ms") => age_ms(value)
+            .filter(|ms| *ms < MAX_EXACT_INTEGER && !may_group_thousands(value))
             .ok_or("an integer, or a duration such as 30s, 5min, 12h or 7d"),
         Some("bytes") => units::bytes(value)
             .filter(|_| value.ends_with(char::is_alphabetic) && !may_group_thousands(value))

@@ -81,13 +81,20 @@ enum Action {
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
     let target = cluster.resolve()?;
     block_on(async {
-        let client = &target.admin().await?;
+        let client = &target.admin_for(action.is_report()).await?;
         let outcome = perform(client, action, target.connection.bootstrap_server()?, *format).await;
         explained(client, &action.needs(), outcome).await.map(|()| ExitCode::SUCCESS)
     })
 }
 
 impl Action {
+    fn is_report(&self) -> bool {
+        match self {
+            Action::List(check) | Action::Describe { check, .. } => !check.check_stalls,
+            action => matches!(action, Action::History { .. }),
+        }
+    }
+
     fn needs(&self) -> Vec<Need<'_>> {
         let (operation, groups, topics) = match self {
             Action::List(_) => return Vec::new(),

@@ -29,7 +29,7 @@ pub struct StallCheck {
     /// If records are waiting, watch for 45 s and name the partitions that make no progress. Exits with 1 if there
     /// are any, unless their group has no members and commits nothing.
     #[arg(long)]
-    check_stalls: bool,
+    pub check_stalls: bool,
     /// Also exit with 1 if records wait for a group without members or committed offsets, or an offset is out of range.
     #[arg(long, requires = "check_stalls")]
     fail_on_warnings: bool,

@@ -1,17 +1,19 @@
 //! `raftsman groups reset`.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
-use raftsman_client::any_group::Kind;
+use raftsman_client::any_group::{Group, Kind};
 use raftsman_client::{Client, Offsets, ResetTo};
-use raftsman_types::TopicPartition;
+use raftsman_types::{TopicId, TopicPartition};
 use serde_json::json;
 
 use super::lookup::{check_inactive, find};
 use crate::position::{plan, position};
-use crate::topics::lookup::find_partitions;
+use crate::topics::lookup::{find_partitions, find_topic};
 
 #[derive(Debug, Args)]
 pub struct Reset {
@@ -37,8 +39,7 @@ pub struct Reset {
 pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.group;
     let group = find(client, name).await?;
-    let committed = group.iter().flat_map(|group| &group.committed);
-    let current: Offsets = committed.map(|(at, committed)| (at.clone(), committed.offset)).collect();
+    let current = offsets_of(group.as_ref());
     let partitions = partitions_to_reset(client, arguments, &current).await?;
     if partitions.is_empty() {
         let why = if group.is_some() {
@@ -53,6 +54,7 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
         Some(group) if !arguments.dry_run => check_inactive(group)?,
         Some(_) => {}
     }
+    let topics = topic_ids(client, partitions.iter()).await?;
     let (plan, beyond) = plan(client, partitions, arguments.to, &current).await?;
     if let Some(why) = beyond {
         return Err(Failure::Message(format!("{why}. Nothing was changed; `--to end` skips all records")));
@@ -71,11 +73,31 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
         return Ok(());
     }
     confirm(arguments.yes, &format!("Reset group {name} on {servers}"))?;
+    if topic_ids(client, plan.keys()).await? != topics || offsets_of(find(client, name).await?.as_ref()) != current {
+        let why = format!("group {name} has committed other offsets meanwhile, or a topic was recreated");
+        return Err(Failure::Message(format!("{why}. Nothing was changed; run the command again")));
+    }
     let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect();
     group.map_or(Kind::Consumer, |group| group.kind).alter_offsets(client, name, &offsets).await?;
     raftsman_queues::reset_journal(client, name, &offsets).await?;
     complain!("Reset {} of group {name}.", count(offsets.len(), "offset"));
     Ok(())
+}
+
+fn offsets_of(group: Option<&Group>) -> Offsets {
+    let committed = group.iter().flat_map(|group| &group.committed);
+    committed.map(|(at, committed)| (at.clone(), committed.offset)).collect()
+}
+
+async fn topic_ids<'a>(
+    client: &Client,
+    partitions: impl Iterator<Item = &'a TopicPartition>,
+) -> Result<Vec<TopicId>, Failure> {
+    let mut ids = Vec::new();
+    for topic in BTreeSet::from_iter(partitions.map(|at| &*at.topic)) {
+        ids.push(find_topic(client, topic).await?.id);
+    }
+    Ok(ids)
 }
 
 /// Includes the partitions without an offset, where a consumer would otherwise apply `auto.offset.reset`.

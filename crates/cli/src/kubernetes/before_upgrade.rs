@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{count, say};
+use raftsman_cli_support::visibility::all_topics;
 
 use super::layout::NODES_PORT;
 use super::node::SharedArguments;
@@ -115,7 +116,7 @@ async fn brokers_out_of_sync(release: &Release) -> Result<BTreeSet<i32>, Failure
     let client = release.brokers().await?;
     let moves = client.list_reassignments().await?;
     let mut behind = BTreeSet::new();
-    for (name, topic) in &client.describe_topics(None).await?.topics {
+    for (name, topic) in &all_topics(&client).await?.topics {
         for partition in topic.partitions.iter().filter(|it| it.leader.is_some() && it.isr.len() < it.replicas.len()) {
             let moving = moves.iter().find(|it| it.at.topic == *name && it.at.partition == partition.index);
             let is_new = |id: &i32| moving.is_some_and(|it| it.adding.contains(id));

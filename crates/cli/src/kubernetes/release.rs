@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::ClientProperties;
+use raftsman_cli_support::visibility::all_topics;
 use raftsman_client::{Client, ClientOptions};
 
 use super::layout::Layout;
@@ -38,10 +39,9 @@ impl Release {
 
     /// The brokers that hold replicas and have no pod in this release, with the number of replicas.
     pub async fn stranded_replicas(&self, client: &Client) -> Result<BTreeMap<i32, usize>, Failure> {
-        // A client without permissions, or a broker without a quorum, might see too few topics. For them
-        // this request fails.
+        // A broker without a quorum might know too few topics. For it, this request fails.
         client.describe_quorum().await?;
-        let metadata = client.describe_topics(None).await?;
+        let metadata = all_topics(client).await?;
         let partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
         let mut stranded = BTreeMap::new();
         for id in partitions.flat_map(|partition| &partition.replicas).filter(|id| **id >= self.replicas) {

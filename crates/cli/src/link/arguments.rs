@@ -18,7 +18,7 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 pub enum Verb {
-    /// Start mirroring a source cluster, or replace all options of an existing link.
+    /// Start mirroring a source cluster, or change the given options of an existing link.
     Create(Create),
     /// Replace the credentials for the source. The link keeps its topics, groups and other options.
     Update {
@@ -157,7 +157,10 @@ pub struct Create {
     /// Rate limit per destination broker in bytes per second, such as 50000000 or 50MB.
     #[arg(long, alias = "rate-limit", value_name = "BYTES", value_parser = crate::units::rate)]
     pub throttle: Option<i64>,
-    /// Do not ask before removing an option from an existing link.
+    /// Remove the options that are omitted from an existing link, instead of keeping them.
+    #[arg(long)]
+    pub replace: bool,
+    /// With --replace, do not ask before removing an option.
     #[arg(short, long)]
     pub yes: bool,
 }

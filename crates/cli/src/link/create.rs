@@ -16,7 +16,7 @@ use super::source_config::source_properties;
 pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     let name = &arguments.target.name;
     let (properties, redaction) = link_properties(arguments.source_config.as_deref())?;
-    let request = AlterLinkRequest {
+    let mut request = AlterLinkRequest {
         bootstrap_servers: arguments.from.clone().into(),
         properties,
         topic_pattern: arguments.topics.clone().unwrap_or_default().into(),
@@ -33,6 +33,9 @@ pub async fn run(client: &Client, arguments: &Create) -> Result<(), Failure> {
     };
     let existing = client.describe_links(Some(name)).await?.pop();
     if let Some(link) = &existing {
+        if !arguments.replace {
+            keep_omitted_options(link, &mut request);
+        }
         confirm_scope(link, &request, arguments.yes)?;
     }
     let response = client.alter_link(&request).await.map_err(|error| redacted(error.into(), &redaction))?;
@@ -80,7 +83,26 @@ fn redacted(failure: Failure, redaction: &Redaction) -> Failure {
     if message == failure.to_string() { failure } else { Failure::Message(message) }
 }
 
-/// Prints the options that the command changes, and asks for confirmation if an option of the link was omitted.
+fn keep_omitted_options(link: &DescribedLink, request: &mut AlterLinkRequest) {
+    for (pattern, before) in [
+        (&mut request.topic_pattern, &link.topic_pattern),
+        (&mut request.group_pattern, &link.group_pattern),
+        (&mut request.excluded_topics, &link.excluded_topics),
+        (&mut request.excluded_groups, &link.excluded_groups),
+    ] {
+        if pattern.is_empty() {
+            pattern.clone_from(before);
+        }
+    }
+    if request.bytes_per_second == 0 {
+        request.bytes_per_second = link.bytes_per_second;
+    }
+    request.copies_acls |= link.copies_acls;
+    request.copies_quotas |= link.copies_quotas;
+    request.skips_schemas |= link.skips_schemas;
+}
+
+/// Prints the options that the command changes, and asks for confirmation if it removes one.
 fn confirm_scope(link: &DescribedLink, request: &AlterLinkRequest, is_confirmed: bool) -> Result<(), Failure> {
     let patterns = [
         ("--topics", &link.topic_pattern, &request.topic_pattern),

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
 use raftsman_cli_support::schema_registry::{RegistryClient, topic_subject};
-use raftsman_client::{Client, ProducerRecord, ReadRequest};
+use raftsman_client::{Client, ConsumerRecord, ProducerRecord, ReadRequest};
 use raftsman_kafka_tools::console_consumer::Decoder;
 use raftsman_schemas::Format;
 use raftsman_schemas::codec::{Codec, RecordPart};
@@ -108,6 +108,17 @@ impl<'a> Copies<'a> {
             }
         }
         Ok(true)
+    }
+
+    /// The decoder, once it has the schema of a record that the topic already stores.
+    pub async fn decoder_for(&mut self, record: &ConsumerRecord, part: Part) -> Result<&Decoder, Failure> {
+        self.decoder.fetch(record, std::iter::once(part)).await?;
+        Ok(&self.decoder)
+    }
+
+    /// Whether the topic's keys can have another schema ID than the latest. A deleted version leaves a higher number.
+    pub async fn has_older_key_schemas(&self) -> Result<bool, Failure> {
+        Ok(self.decoder.client().versions(&topic_subject(self.topic, Part::Key)).await? != [1])
     }
 
     /// The versions of the target topic's subject, and then those of the source topic's.

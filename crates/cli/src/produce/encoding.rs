@@ -16,9 +16,8 @@ use raftsman_schemas::readable::Primitive;
 use raftsman_schemas::registry::Subject;
 use raftsman_schemas::registry::wire::Part;
 
-use super::copies;
-use super::readable_records;
 use super::schemas::Schemas;
+use super::{Arguments, copies, readable_records};
 
 /// A leader that is down must not delay the writes to the others.
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -85,12 +84,11 @@ enum Form {
 
 impl Form {
     /// A large number can also begin like a schema ID.
-    fn candidates(part: RecordPart<'_>, schema: Option<&Schema>) -> Vec<Form> {
+    fn candidates(part: RecordPart<'_>, message: Option<String>) -> Vec<Form> {
         let (Some(data), framed) = (part.data, part.plausible_framing()) else { return Vec::new() };
-        let protobuf = schema.filter(|schema| matches!(schema, Schema::Protobuf(_)));
         let is_number = part.part == Part::Key && data.len() <= 8 && Primitive::guess(data).is_some();
         let mut forms = Vec::from_iter(is_number.then_some(Form::Number(data.len())));
-        forms.extend(framed.map(|it| Form::Framed(protobuf.and_then(|schema| schema.record_name(&it.payload())))));
+        forms.extend(framed.map(|_| Form::Framed(message)));
         if forms.is_empty() { vec![Form::Plain] } else { forms }
     }
 
@@ -115,44 +113,73 @@ impl Form {
 pub struct Comparison<'a> {
     client: &'a Client,
     unchecked: Vec<Part>,
-    key_type: Option<KeyType>,
+    /// `--subject` names the values' schema, but not their message.
+    has_subject: bool,
     recent: Option<Vec<ConsumerRecord>>,
 }
 
-impl Comparison<'_> {
-    pub fn new(client: &Client, parts: Vec<Part>, key_type: Option<KeyType>) -> Comparison<'_> {
-        Comparison { client, unchecked: parts, key_type, recent: None }
+impl<'a> Comparison<'a> {
+    /// A part whose form a flag names is not compared, and copies have their own checks.
+    pub fn new(client: &'a Client, arguments: &Arguments) -> Self {
+        let Arguments { encoding: Encoding { subject, message, key_type }, reader, raw, .. } = arguments;
+        let is_key_named = key_type.is_some() || subject.is_some();
+        let is_value_named = *raw || message.is_some();
+        let parts = [(Part::Key, is_key_named), (Part::Value, is_value_named)].into_iter();
+        let unchecked = parts.filter(|(_, is_named)| !is_named && !reader.records).map(|(part, _)| part).collect();
+        Comparison { client, unchecked, has_subject: subject.is_some(), recent: None }
     }
 
-    pub async fn check(&mut self, record: &ProducerRecord, schemas: &Schemas<'_>) {
+    /// Fails if the topic's consumers probably cannot read the record.
+    pub async fn check(
+        &mut self,
+        record: &ProducerRecord,
+        has_stored_key: bool,
+        schemas: &mut Schemas<'_>,
+    ) -> Result<(), Failure> {
         let topic = &*record.topic;
-        let is_present = |part: &mut Part| if *part == Part::Key { &record.key } else { &record.value }.is_some();
-        for part in Vec::from_iter(self.unchecked.extract_if(.., is_present)) {
+        let is_new = |part: &mut Part| match part {
+            Part::Key => record.key.is_some() && !has_stored_key,
+            Part::Value => record.value.is_some(),
+        };
+        for part in Vec::from_iter(self.unchecked.extract_if(.., is_new)) {
             let recent = match &self.recent {
                 Some(recent) => recent,
                 None => self.recent.insert(sample(self.client, topic).await),
             };
-            let own = match (&record.key, self.key_type.filter(|_| part == Part::Key)) {
-                // The bytes of a number can look like text.
-                (Some(key), Some(KeyType::Integer | KeyType::Long | KeyType::Double)) => vec![Form::Number(key.len())],
-                _ => Form::candidates(copies::part_of(record, part), schemas.schema(part)),
-            };
-            let known =
-                Vec::from_iter(recent.iter().map(|it| Form::candidates(part_of(it, part), schemas.schema(part))));
-            if let Some(usual) = usual_form(&known, &own) {
+            let own_part = copies::part_of(record, part);
+            let protobuf = schemas.schema(part).filter(|schema| matches!(schema, Schema::Protobuf(_)));
+            let own_message = protobuf.and_then(|schema| schema.record_name(&own_part.plausible_framing()?.payload()));
+            let mut known = Vec::new();
+            for stored in recent {
+                // Message indexes belong to the record's own schema, whose messages may have another order.
+                let message = match &own_message {
+                    Some(own) => Some(schemas.stored_type(stored, part).await?.unwrap_or_else(|| own.clone())),
+                    None => None,
+                };
+                known.push(Form::candidates(part_of(stored, part), message));
+            }
+            let usual = usual_form(&known, &Form::candidates(own_part, own_message));
+            if let Some(usual) = usual.filter(|usual| !self.has_subject || matches!(usual, Form::Framed(Some(_)))) {
                 let (name, (what, remedy)) = (part_name(part), usual.describe(part));
-                let what = printable(&what);
-                complain!(
-                    "WARN the recent {name}s of {topic} are {what}, unlike this one, so consumers may fail at it. If those \
-                     records are correct, {remedy}"
-                );
+                let own_form = match (schemas.schema(part), part) {
+                    (Some(Schema::Protobuf(_)), Part::Value) => "--message NAME".to_owned(),
+                    (Some(_), _) => format!("--subject {topic}-value"),
+                    (None, Part::Key) => "--key-type string".to_owned(),
+                    (None, Part::Value) => "--raw".to_owned(),
+                };
+                return Err(Failure::Message(format!(
+                    "the recent {name}s of {topic} are {}, unlike this one, so consumers may fail at it. If those \
+                     records are correct, {remedy}. If this one is, add {own_form}",
+                    printable(&what)
+                )));
             }
         }
+        Ok(())
     }
 }
 
 /// The most frequent form among the `known` records, if it is clearly more frequent than the input's `own` form.
-/// Frequencies are compared so that a few wrongly encoded records in the topic do not suppress the warning.
+/// Frequencies are compared so that a few wrongly encoded records in the topic do not hide the difference.
 fn usual_form<'a>(known: &'a [Vec<Form>], own: &[Form]) -> Option<&'a Form> {
     let frequency = |form: &Form| known.iter().filter(|forms| forms.contains(form)).count();
     let usual = known.iter().flatten().rev().max_by_key(|form| frequency(form))?;

@@ -1,6 +1,7 @@
 //! The settings of the topic and the producer by which a record would be rejected, changed or deleted.
 
 use raftsman_cli_support::failure::Failure;
+use raftsman_cli_support::output::complain;
 use raftsman_client::{Client, ProducerOptions, ProducerRecord};
 use raftsman_records::{BatchBuilder, Compression};
 use raftsman_types::{LeaderEpoch, span};
@@ -45,21 +46,25 @@ impl Limits {
         Ok(())
     }
 
-    /// A warning if the record is older than the topic's retention.
-    pub fn expiry(&self, record: &ProducerRecord, now_ms: i64) -> Option<String> {
-        let topic = &record.topic;
-        let age_ms = now_ms - record.timestamp_ms.filter(|ms| *ms >= 0)?;
-        let retention_ms =
-            Some(self.retention_ms.unwrap_or(DEFAULT_RETENTION_MS)).filter(|ms| (0..age_ms).contains(ms))?;
-        let limit = match self.retention_ms {
-            Some(_) => format!("the retention of {topic} is"),
-            None => format!("you may not read the retention of {topic}, which by default is"),
-        };
-        Some(format!(
-            "a record is {} old, and {limit} {}, so the next retention check can delete such records; raise \
-             retention.ms with `raftsman topics alter`, or remove timestamp_ms from the lines",
-            span(age_ms),
-            span(retention_ms)
+    /// Fails if the next retention check could delete the record. Warns once if the retention is unknown.
+    pub fn check_age(&mut self, record: &ProducerRecord, now_ms: i64) -> Result<(), String> {
+        let Some(age_ms) = record.timestamp_ms.filter(|ms| *ms >= 0).map(|ms| now_ms - ms) else { return Ok(()) };
+        let retention_ms = self.retention_ms.unwrap_or(DEFAULT_RETENTION_MS);
+        if !(0..age_ms).contains(&retention_ms) {
+            return Ok(());
+        }
+        let (topic, age, retention) = (&record.topic, span(age_ms), span(retention_ms));
+        if self.retention_ms.is_none() {
+            self.retention_ms = Some(-1);
+            complain!(
+                "WARN a record is {age} old, and you may not read the retention of {topic}, by default {retention}"
+            );
+            return Ok(());
+        }
+        Err(format!(
+            "the record is {age} old, and the retention of {topic} is {retention}, so the next retention check could \
+             delete it. Raise retention.ms with `raftsman topics alter`, copy only newer records with `consume --from`, \
+             or remove timestamp_ms from the lines"
         ))
     }
 

@@ -1,6 +1,6 @@
 //! Input without a flag for its format: lines, or JSON objects that span lines. Anything else that line breaks would
 //! cut into pieces is rejected in a named file. Standard input and pipes are sent line by line with a warning, because
-//! a log can contain anything.
+//! a log can contain anything, unless they begin with a JSON array or a line of `consume --json`.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, Read};
@@ -12,6 +12,7 @@ use serde::de::IgnoredAny;
 use super::guess::{ARRAY_REMEDY, HEAD_LINES, REMEDY, check_head, cut_binary, is_binary, is_open_json, is_yaml};
 use super::input::Input;
 use super::reader::Reader;
+use crate::records::line::is_record_line;
 
 /// An object that has not ended by then is taken for a mistake.
 const MAX_OBJECT_BYTES: usize = 128 << 20;
@@ -43,13 +44,17 @@ pub fn read(input: &Input, reader: &Reader, warn: &dyn Fn(String), emit: &mut Em
         let number = texts.number;
         let is_null = reader.null_marker.as_ref().is_some_and(|marker| marker.as_bytes() == line);
         let is_record = is_null || !line.trim_ascii().is_empty();
+        let is_first = state == State::Start;
         let mut doubt = if is_record { state.join(&mut line, is_null, &mut texts)? } else { None };
-        if let Some(why) = doubt.take_if(|_| input.is_named_file()) {
+        if let Some(why) = doubt.take_if(|why| input.is_named_file() || (is_first && why.ends_with(ARRAY_REMEDY))) {
             return Err(why);
         }
         if let Some(head) = head.as_mut().filter(|head| head.len() < HEAD_LINES && doubt.is_none()) {
             head.push(line.clone());
             doubt = doubt_about(input, head);
+            if let Some(why) = doubt.take_if(|_| is_first && is_record_line(&String::from_utf8_lossy(&line))) {
+                return Err(why);
+            }
         }
         if let Some(why) = doubt {
             warn(format!("each line is sent as a record, although {why}"));

@@ -1,8 +1,8 @@
 //! `raftsman produce`: records from files or standard input, with the topic's schemas.
 //!
 //! `input` opens the files. `reader` turns them into drafts, with `lines` and `table` for those formats. `schemas`
-//! encodes a draft or checks it with `copies`, `encoding` compares it with the topic's, and `placement` chooses its partition. Input that can be read twice
-//! is checked first, also against the `limits`.
+//! encodes a draft or checks it with `copies`, `encoding` compares it with the topic's, and `stored_keys` or
+//! `placement` chooses its partition. Input that can be read twice is checked first, also against the `limits`.
 
 mod copies;
 mod encoding;
@@ -15,6 +15,7 @@ mod reader;
 mod rows;
 mod schedule;
 mod schemas;
+mod stored_keys;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -55,6 +56,7 @@ use reader::Draft;
 pub use reader::Reader;
 use schedule::Schedule;
 use schemas::Schemas;
+use stored_keys::StoredKeys;
 
 /// The maximum number of copied records that are read ahead to determine which key hash the original topic uses.
 const LOOKAHEAD_RECORDS: usize = 1_000;
@@ -89,7 +91,7 @@ pub struct Arguments {
     /// Send the input as it is, even if the topic has a schema. With --records, keep schema IDs without a check.
     #[arg(long)]
     raw: bool,
-    /// Write one record with a null value for --key, which deletes that key from a compacted topic.
+    /// Delete --key from a compacted topic: search the topic for it, and write a null value wherever it is stored.
     #[arg(long, requires = "key", conflicts_with_all = ["files", "kind", "null_marker", "key_separator", "key_field"])]
     tombstone: bool,
     #[command(flatten)]
@@ -178,15 +180,10 @@ async fn write(
         );
     }
     report_unreachable(client);
-    // Copies have their own checks, and --raw asks for a value without a schema.
-    let compared = match (reader.records, arguments.raw) {
-        (true, _) => Vec::new(),
-        (false, true) => vec![Part::Key],
-        (false, false) => vec![Part::Key, Part::Value],
-    };
     let mut run = Run {
         topic: topic.into(),
-        comparison: Comparison::new(client, compared, arguments.encoding.key_type),
+        comparison: Comparison::new(client, arguments),
+        stored_keys: StoredKeys::new(arguments, client),
         reader,
         schemas,
         limits,
@@ -194,7 +191,6 @@ async fn write(
         placement: Placement::new(&arguments.placement, topic, partitions, client, has_partitioner_class),
         progress: Progress::new(!is_typed),
         aborted: 0,
-        expired: 0,
     };
     let mut sender = Sender::new(Producer::new(client.clone(), options), false);
     let mut signals = None;
@@ -228,6 +224,7 @@ async fn limits(
 struct Run<'a> {
     topic: Arc<str>,
     comparison: Comparison<'a>,
+    stored_keys: StoredKeys<'a>,
     reader: Reader,
     schemas: Schemas<'a>,
     limits: Limits,
@@ -236,8 +233,6 @@ struct Run<'a> {
     progress: Progress,
     /// The lines that were skipped because they are marked as aborted.
     aborted: usize,
-    /// The records that are older than the retention.
-    expired: usize,
 }
 
 impl Run<'_> {
@@ -288,21 +283,31 @@ impl Run<'_> {
                 }
                 self.placement.stop_learning();
             }
-            let mut record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
-            self.comparison.check(&record, &self.schemas).await;
-            record.partition = self.placement.partition(&record).await?;
-            record.timestamp_ms = self.schedule.timestamp_ms(now_ms()).or(record.timestamp_ms);
-            if self.reader.records
-                && let Some(warning) = self.limits.expiry(&record, now_ms())
-            {
-                if self.expired == 0 {
-                    complain!("WARN {warning}");
+            let (records, is_placed) = self.prepare(draft).await?;
+            for mut record in records {
+                if !is_placed {
+                    record.partition = self.placement.partition(&record).await?;
                 }
-                self.expired += 1;
+                record.timestamp_ms = self.schedule.timestamp_ms(now_ms()).or(record.timestamp_ms);
+                sender.send(record).await?;
             }
-            sender.send(record).await?;
             self.progress.show(|| format!("Sent {}{of_total} records", sender.sent()));
         }
+    }
+
+    /// Encodes a draft, and rejects it if it would do harm. Returns whether the records have their partitions already.
+    async fn prepare(&mut self, draft: Draft) -> Result<(Vec<ProducerRecord>, bool), Failure> {
+        let (place, typed_key) = (draft.place.clone(), draft.record.key.clone());
+        let record = ProducerRecord { topic: self.topic.clone(), ..self.schemas.encode(draft).await? };
+        if self.schedule.timestamp_ms(0).is_none() {
+            self.limits.check_age(&record, now_ms()).map_err(|why| place.failure(why))?;
+        }
+        let stored = match typed_key {
+            Some(key) => self.stored_keys.matching(&record, &key, &mut self.schemas).await?,
+            None => Vec::new(),
+        };
+        self.comparison.check(&record, !stored.is_empty(), &mut self.schemas).await?;
+        Ok(if stored.is_empty() { (vec![record], false) } else { (stored, true) })
     }
 
     /// Reads and encodes all records of the files without sending them, and returns their number.
@@ -313,11 +318,10 @@ impl Run<'_> {
                 continue;
             }
             let place = draft.place.clone();
-            let record = self.schemas.encode(draft).await?;
-            self.placement
-                .check(&record)
-                .and_then(|()| self.limits.check(&record))
-                .map_err(|why| place.failure(why))?;
+            for record in self.prepare(draft).await?.0 {
+                let checked = self.placement.check(&record).and_then(|()| self.limits.check(&record));
+                checked.map_err(|why| place.failure(why))?;
+            }
             total += 1;
             self.progress.show(|| format!("Checked {total} records"));
         }
@@ -327,9 +331,6 @@ impl Run<'_> {
     fn report(&self, written: usize, format: Format) {
         if self.aborted > 0 {
             complain!("WARN skipped {} of aborted transactions", count(self.aborted, "record"));
-        }
-        if self.expired > 1 {
-            complain!("WARN retention can delete {} of the records immediately", self.expired);
         }
         let (topic, schema_id) = (&*self.topic, self.schemas.value_schema_id());
         if format.json {

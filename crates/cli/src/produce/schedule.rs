@@ -40,11 +40,10 @@ impl Schedule {
         }
         let settings = match client.describe_topic_configs(&[topic]).await {
             Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
-                complain!(
-                    "WARN the records are delayed only if {topic} has {DELIVERY_DELAY_MS}=0; checking that needs the \
-                     permission DescribeConfigs"
-                );
-                return Ok(self);
+                return Err(Failure::Message(format!(
+                    "checking that {topic} delays records needs the permission DescribeConfigs on it. Without \
+                     {DELIVERY_DELAY_MS}, it would deliver them immediately"
+                )));
             }
             settings => settings?.concat(),
         };

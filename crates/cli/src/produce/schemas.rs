@@ -6,8 +6,8 @@ use raftsman_cli_support::addressing::Target;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
 use raftsman_cli_support::schema_registry::part_name;
-use raftsman_client::{Client, ProducerRecord};
-use raftsman_kafka_tools::console_consumer::names_schema;
+use raftsman_client::{Client, ConsumerRecord, ProducerRecord};
+use raftsman_kafka_tools::console_consumer::{Decoder, names_schema};
 use raftsman_kafka_tools::console_producer::Encoder;
 use raftsman_schemas::Schema;
 use raftsman_schemas::readable::fields::members;
@@ -41,6 +41,7 @@ pub struct Schemas<'a> {
     /// The source topics and IDs of copies that keep their IDs although their meaning is unknown.
     unchecked_ids: BTreeSet<(Option<String>, SchemaId)>,
     has_changed_type: bool,
+    has_older_key_schemas: Option<bool>,
 }
 
 impl<'a> Schemas<'a> {
@@ -58,6 +59,7 @@ impl<'a> Schemas<'a> {
             local_ids: BTreeSet::new(),
             unchecked_ids: BTreeSet::new(),
             has_changed_type: false,
+            has_older_key_schemas: None,
         }
     }
 
@@ -107,6 +109,41 @@ impl<'a> Schemas<'a> {
     pub fn text_fields(&self) -> Option<Vec<String>> {
         let sample = self.encoder.as_ref()?.schema(Part::Value)?.1.sample().unwrap_or_default();
         Some(members(&sample).filter(|(_, json)| *json == r#""text""#).map(|(name, _)| name.into_owned()).collect())
+    }
+
+    pub async fn has_older_key_schemas(&mut self) -> Result<bool, Failure> {
+        if self.has_older_key_schemas.is_none() && self.schema(Part::Key).is_some() {
+            self.has_older_key_schemas = Some(match self.copies().await? {
+                Some(copies) => copies.has_older_key_schemas().await?,
+                None => false,
+            });
+        }
+        Ok(self.has_older_key_schemas == Some(true))
+    }
+
+    /// A key that the latest schema has encoded, as `consume` shows it.
+    pub fn encoded_key_json(&self, record: &ProducerRecord) -> Option<String> {
+        self.schema(Part::Key)?.decode_readable(&framed(record, Part::Key)?.payload()).ok()
+    }
+
+    /// A stored key as `consume` shows it, if it has a schema that decodes it.
+    pub async fn stored_key_json(&mut self, record: &ConsumerRecord) -> Result<Option<String>, Failure> {
+        Ok(self.decoder_for(record, Part::Key).await?.and_then(|it| it.show(record, Part::Key, "null").ok()))
+    }
+
+    /// The name of a stored key's or value's type in its own schema.
+    pub async fn stored_type(&mut self, record: &ConsumerRecord, part: Part) -> Result<Option<String>, Failure> {
+        Ok(self.decoder_for(record, part).await?.and_then(|it| it.type_name(record, part)))
+    }
+
+    async fn decoder_for(&mut self, record: &ConsumerRecord, part: Part) -> Result<Option<&Decoder>, Failure> {
+        if self.arguments.raw || !names_schema(record, part) {
+            return Ok(None);
+        }
+        match self.copies().await? {
+            Some(copies) => copies.decoder_for(record, part).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     pub async fn encode(&mut self, draft: Draft) -> Result<ProducerRecord, Failure> {

@@ -173,7 +173,6 @@ fn standard_input_falls_back_to_lines_with_a_warning() {
         (b"{}\n{\"stack\":\"Error\n    at f\"}\nnext", "starts in line 2"),
         (b"{\n \"a\": 1,\n \"b\": 2", "does not end"),
         (b"{\n \"\xf6\": 1\n}", "UTF-8"),
-        (b"[\n 1\n]", "--json-array"),
         (b"<?xml version=\"1.0\"?>\n<a/>\n<b/>", "XML"),
         (b"K\xf6ln\x011\nOslo\x012", "binary"),
         (b"\0\0\0\0\x01\x02\n\0\0\0\0\x01\x04", "binary"),
@@ -184,6 +183,7 @@ fn standard_input_falls_back_to_lines_with_a_warning() {
         assert!(warnings.contains(warning), "{values:?}: {warnings}");
     }
     assert_eq!(values_and_warnings("", &[Input::loaded(b"{\n \"a\": 1\n}\nnext")]).0, ["{\"a\":1}", "next"]);
+    assert!(read_all(&Reader::default(), &[Input::loaded(b"[\n 1\n]")]).unwrap_err().contains("--json-array"));
     assert!(values_and_warnings("", &[file("a.yml", b"a: 1\nb: 2")]).1.contains("YAML"));
 }
 
@@ -192,10 +192,11 @@ fn random_standard_input_loses_only_white_space() {
     for seed in 0..3_000 {
         let input = [Input::loaded(&random_bytes(&mut StdRng::seed_from_u64(seed), 12))];
         let [guessed, lines] = ["", "--lines"].map(|flag| {
-            let (records, _) = read_all(&Reader { lines: !flag.is_empty(), ..Reader::default() }, &input).unwrap();
-            Vec::from_iter(records.into_iter().flat_map(|it| it.value.unwrap()).filter(|it| !it.is_ascii_whitespace()))
+            let (records, _) = read_all(&Reader { lines: !flag.is_empty(), ..Reader::default() }, &input)?;
+            let bytes = records.into_iter().flat_map(|it| it.value.unwrap());
+            Ok::<_, String>(Vec::from_iter(bytes.filter(|it| !it.is_ascii_whitespace())))
         });
-        assert_eq!(guessed, lines, "seed {seed}");
+        assert!(guessed == lines || guessed.is_err_and(|why| why.contains("JSON array")), "seed {seed}");
     }
 }
 

@@ -76,7 +76,7 @@ enum Action {
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
     let target = cluster.resolve()?;
     block_on(async {
-        let client = &target.admin().await?;
+        let client = &target.admin_for(matches!(action, Action::List | Action::Describe { .. })).await?;
         let outcome = perform(client, action, target.connection.bootstrap_server()?, *format).await;
         match Names::of(action) {
             Some(names) => explained(client, &names.needs(action), outcome).await,

@@ -14,7 +14,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::block_on;
 use raftsman_cli_support::output::{complain, say};
 use raftsman_cli_support::schema_registry::{LATEST, read_schema_file};
-use raftsman_schemas::protobuf::imports_of;
+use raftsman_schemas::protobuf::{check_imports, imports_of};
 use raftsman_schemas::registry::{Level, Reference, Subject};
 use raftsman_schemas::{Format, Import, Incompatibility, InvalidSchema, Schema};
 use serde_json::json;
@@ -321,7 +321,11 @@ impl Parser {
         // A file that is a reference too would declare its messages twice.
         let imports = self.references.iter().take_while(|other| format != Format::Protobuf || other.1 != text);
         let imports = Vec::from_iter(imports.map(|(name, text)| Import { name, text }));
-        Ok(Schema::parse(format, text, &imports).map_err(|InvalidSchema(why)| {
+        let parsed = Schema::parse(format, text, &imports).and_then(|schema| match format {
+            Format::Protobuf => check_imports(text, &imports).map(|()| schema).map_err(InvalidSchema),
+            _ => Ok(schema),
+        });
+        Ok(parsed.map_err(|InvalidSchema(why)| {
             let is_avro = self.format.is_none() && Schema::parse(Format::Avro, text, &imports).is_ok();
             format!("{shown} is not valid: {why}{}", if is_avro { ". For Avro, add --format avro" } else { "" })
         }))

@@ -177,7 +177,8 @@ impl<'a> Destination<'a> {
     /// The inner error says why the file is no valid schema.
     fn read(&self, path: &Path) -> Result<Result<Definition, String>, Failure> {
         let text = read_schema_file(path)?;
-        let (schema, references) = (self.parser.parse_text(path, &text)?, self.references.clone());
+        let (schema, references) =
+            (self.parser.parse_text(path, &text)?, in_import_order(&text, self.references.clone()));
         Ok(schema.map(|schema| Definition { format: schema.format(), text, references, metadata: Value::Null }))
     }
 
@@ -243,7 +244,7 @@ impl<'a> Destination<'a> {
         let mut available = self.references.clone();
         let references_of = |text: &str, available: &[Reference]| {
             let names = imports_of(text);
-            Vec::from_iter(available.iter().filter(|it| names.contains(&it.name)).cloned())
+            in_import_order(text, available.iter().filter(|it| names.contains(&it.name)).cloned().collect())
         };
         for (name, text) in files {
             let (subject, references) = (self.subject.resolve(&name), references_of(&text, &available));
@@ -269,10 +270,22 @@ impl<'a> Destination<'a> {
 
     pub async fn register(&self, path: &Path, normalize: bool, output: Output) -> Result<bool, Failure> {
         let Ok(schema) = self.read(path)?.inspect_err(|why| reject(path, why, output)) else { return Ok(false) };
+        // A user who may write a subject need not be allowed to read it.
+        let before = self.client.versions(self.subject).await.ok();
         let Some(id) = unless_rejected(path, self.client.register(self.subject, &schema, normalize).await, output)?
         else {
             return Ok(false);
         };
+        if before.is_some() && before == self.client.versions(self.subject).await.ok() {
+            match self.client.version(self.subject, LATEST).await? {
+                (latest, latest_id, _) if latest_id == id => complain!("Nothing has changed: it is version {latest}."),
+                (latest, ..) => complain!(
+                    "Nothing has changed: it is an earlier version, and version {latest} stays the latest. \
+                     `raftsman schemas delete {} {latest}` removes that one.",
+                    self.subject
+                ),
+            }
+        }
         match output.json {
             true => say!("{}", Output::json_line(&json!({ "subject": self.subject.as_str(), "id": id }))),
             false => say!("{} is registered under {} with id {id}.", path.display(), self.subject),
@@ -318,6 +331,13 @@ impl<'a> Destination<'a> {
         print_verdict(path, true, &message, output);
         Ok(true)
     }
+}
+
+/// Serializers look a Protobuf schema up with its references in the order of its imports. Other formats keep theirs.
+fn in_import_order(text: &str, mut references: Vec<Reference>) -> Vec<Reference> {
+    let imports = imports_of(text);
+    references.sort_by_key(|reference| imports.iter().position(|name| *name == reference.name).unwrap_or(usize::MAX));
+    references
 }
 
 fn reject(path: &Path, why: &str, output: Output) {

@@ -21,7 +21,7 @@ pub struct Delete {
     /// A version number, or latest. By default, all versions.
     #[arg(value_name = "VERSION", value_parser = version)]
     number: Option<i32>,
-    /// Also forget the schema IDs. Records that were written with them become unreadable.
+    /// Also forget the schema IDs and the compatibility level. Records that were written with them become unreadable.
     #[arg(long)]
     permanent: bool,
     /// Do not ask for confirmation.
@@ -39,6 +39,9 @@ pub struct Compatibility {
     /// The new level: BACKWARD, FORWARD, FULL, their _TRANSITIVE variants, or NONE to accept every change.
     #[arg(long, value_name = "LEVEL", value_parser = level)]
     set: Option<Level>,
+    /// Remove the subject's own level and other settings, so that the registry's defaults apply.
+    #[arg(long, conflicts_with_all = ["set", "default"])]
+    unset: bool,
 }
 
 pub async fn delete(client: &RegistryClient, arguments: &Delete, output: Output) -> Result<bool, Failure> {
@@ -55,7 +58,16 @@ pub async fn delete(client: &RegistryClient, arguments: &Delete, output: Output)
     }
     let what = number.map_or_else(|| format!("subject {subject}"), |number| format!("version {number} of {subject}"));
     confirm(*yes, &format!("{}Delete {what}", if *permanent { "Its records become unreadable. " } else { "" }))?;
+    // Registries delete a subject's settings with its last version, which would unprotect the versions that follow.
+    let settings = if *permanent { None } else { client.own_settings(subject).await? };
     let mut outcome = client.delete(subject, number, false).await;
+    if let Some(settings) = settings
+        && client.own_settings(subject).await?.is_none()
+    {
+        client.set_settings(subject, Some(&settings)).await.map_err(|error| {
+            Failure::Message(format!("{what} is deleted, but so are the subject's settings {settings}: {error}"))
+        })?;
+    }
     let is_soft_deleted =
         outcome.as_ref().err().is_none_or(|it| it.code().is_some_and(|code| SOFT_DELETED.contains(&code)));
     if is_soft_deleted {
@@ -90,6 +102,12 @@ pub async fn compatibility(
         client.set_compatibility(subject, new.name()).await?;
         complain!("The level was {level}.");
         level = new.name().to_owned();
+    } else if let Some(subject) = subject.filter(|_| arguments.unset)
+        && client.own_settings(subject).await?.is_some()
+    {
+        client.set_settings(subject, None).await?;
+        complain!("The level was {level}.");
+        level = client.compatibility(Some(subject)).await?;
     }
     match output.json {
         true => {

@@ -94,8 +94,7 @@ fn execute(arguments: &SecureArguments, program: &str) -> Result<String, String>
             plan.bootstrap_servers()
         )),
         (Some(mut plan), true) if arguments.add => {
-            let ids = plan.nodes.len() + 1..=plan.nodes.len() + hosts.len();
-            plan.nodes.extend(hosts.iter().cloned());
+            let ids = plan.add(hosts);
             directory.add(&plan, ids.clone(), *days)?;
             Ok(report(&plan)?.added(ids))
         }
@@ -120,7 +119,7 @@ fn absolute(path: &Path) -> Result<PathBuf, String> {
 
 /// The ids of these nodes, or of all if none is named.
 fn ids_of(plan: &Plan, hosts: &[Hosts]) -> Result<Vec<usize>, String> {
-    let all = 1..=plan.nodes.len();
+    let all = plan.nodes.keys().copied();
     let id = |named: &Hosts| {
         let host = named.advertised();
         let id = all.clone().find(|id| plan.node(*id).advertised() == host);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -50,8 +51,8 @@ impl Hosts {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
-    /// Node ids count from 1.
-    pub nodes: Vec<Hosts>,
+    /// By node ID. IDs count from 1, and those of removed nodes are missing.
+    pub nodes: BTreeMap<usize, Hosts>,
     /// How many of the first nodes are controllers, too. Also the replication factor.
     pub controllers: usize,
     /// The port for clients. Controllers have the next, and brokers the one after that.
@@ -65,16 +66,16 @@ impl Plan {
     pub fn new(nodes: Vec<Hosts>, port: u16, admin: &str, install_dir: &Path) -> Plan {
         // Two controllers would be no safer than one.
         let controllers = if nodes.len() >= 3 { 3 } else { 1 };
+        let nodes = (1..).zip(nodes).collect();
         Plan { nodes, controllers, port, admin: admin.to_owned(), install_dir: install_dir.to_owned() }
     }
 
     pub fn check(&self) -> Result<(), String> {
-        for (at, node) in self.nodes.iter().enumerate() {
-            if let Some(same) = self.nodes[..at].iter().position(|other| other.advertised() == node.advertised()) {
+        for (id, node) in &self.nodes {
+            if let Some((same, _)) = self.nodes.range(..id).find(|(_, other)| other.advertised() == node.advertised()) {
                 return Err(format!(
-                    "{} is node {} already; `raftsman cluster --secure` runs several nodes on one machine",
-                    node.advertised(),
-                    same + 1
+                    "{} is node {same} already; `raftsman cluster --secure` runs several nodes on one machine",
+                    node.advertised()
                 ));
             }
         }
@@ -82,19 +83,25 @@ impl Plan {
     }
 
     pub fn node(&self, id: usize) -> &Hosts {
-        &self.nodes[id - 1]
+        &self.nodes[&id]
+    }
+
+    /// Adds brokers after the highest ID, and returns their IDs.
+    pub fn add(&mut self, hosts: &[Hosts]) -> RangeInclusive<usize> {
+        let last = self.nodes.keys().copied().fold(self.controllers, usize::max);
+        self.nodes.extend((last + 1..).zip(hosts.iter().cloned()));
+        last + 1..=last + hosts.len()
     }
 
     pub fn bootstrap_servers(&self) -> String {
         let addresses: Vec<String> =
-            self.nodes.iter().map(|node| join_host_port(node.advertised(), self.port)).collect();
+            self.nodes.values().map(|node| join_host_port(node.advertised(), self.port)).collect();
         addresses.join(",")
     }
 
     pub fn to_text(&self) -> String {
         let Plan { nodes, controllers, port, admin, install_dir } = self;
-        let nodes: String =
-            nodes.iter().zip(1..).map(|(node, id)| format!("node.{id}={}\n", node.0.join("+"))).collect();
+        let nodes: String = nodes.iter().map(|(id, node)| format!("node.{id}={}\n", node.0.join("+"))).collect();
         format!(
             "# What `raftsman secure` knows of this cluster. To give a node another name, add +NAME to its line and run\n\
              # `raftsman secure --renew`.\n\
@@ -106,15 +113,19 @@ impl Plan {
     pub fn parse(text: &str) -> Result<Plan, String> {
         let all = properties::parse(text).map_err(|error| error.to_string())?;
         let values: BTreeMap<String, String> = all.into_iter().map(|line| (line.key, line.value)).collect();
-        let nodes = (1..).map(|id| format!("node.{id}")).take_while(|key| values.contains_key(key));
+        let node = |(key, id): (&String, &str)| {
+            let id = id.parse().ok().filter(|id| (1..=usize::from(u16::MAX)).contains(id));
+            Ok((id.ok_or_else(|| format!("{key} does not end with a node ID"))?, value(&values, key)?))
+        };
+        let nodes = values.keys().filter_map(|key| Some((key, key.strip_prefix("node.")?))).map(node);
         let plan = Plan {
-            nodes: nodes.map(|key| value(&values, &key)).collect::<Result<_, _>>()?,
+            nodes: nodes.collect::<Result<_, String>>()?,
             controllers: value(&values, "controllers")?,
             port: value(&values, "port")?,
             admin: value(&values, "admin")?,
             install_dir: value(&values, "install.dir")?,
         };
-        if !(1..=plan.nodes.len()).contains(&plan.controllers) || plan.port > LAST_PORT {
+        if plan.nodes.range(..=plan.controllers).next().is_none() || plan.port > LAST_PORT {
             return Err("controllers or port is out of range".to_owned());
         }
         Ok(plan)

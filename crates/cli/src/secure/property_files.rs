@@ -46,7 +46,7 @@ pub fn server(plan: &Plan, id: usize, initial_user: Option<&str>) -> String {
         false => ("broker", String::new()),
     };
     let voter = |id| format!("{id}@{}", join_host_port(plan.node(id).advertised(), plan.port.saturating_add(1)));
-    let voters = (1..=plan.controllers).map(voter).collect::<Vec<_>>().join(",");
+    let voters = plan.nodes.range(..=plan.controllers).map(|(id, _)| voter(*id)).collect::<Vec<_>>().join(",");
     let data = if node.is_loopback() { escaped(&directory.join("data")) } else { "/var/lib/raftsman".to_owned() };
     let (replicas, in_sync) = (plan.controllers, plan.controllers.div_ceil(2));
     let (own, advertised) = (listeners(bound), listeners(node.advertised()));

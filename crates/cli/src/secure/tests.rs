@@ -80,6 +80,18 @@ fn nothing_is_overwritten() {
 }
 
 #[test]
+fn the_nodes_after_a_removed_one_are_renewed_and_keep_their_ids() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    secure(dir, "a b c d e").unwrap();
+    fs::write(dir.join("cluster.properties"), read(dir, "cluster.properties").replace("node.4=d\n", "")).unwrap();
+    let before = read(dir, "node-5/node.pem");
+    secure(dir, "--renew").unwrap();
+    assert_ne!(read(dir, "node-5/node.pem"), before);
+    assert!(secure(dir, "--add f").unwrap().contains("node-6/"));
+}
+
+#[test]
 fn a_running_node_takes_a_renewed_certificate() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();

@@ -14,30 +14,24 @@ use raftsman_types::{ErrorCode, listed};
 const TIMEOUT_MS: u64 = 10_000;
 const MAX_SHOWN_GROUPS: usize = 50;
 
-pub(super) enum Acceptance {
-    /// Lines that describe the user.
-    Accepted(Vec<String>),
-    Rejected(String),
-    Unknown(Failure),
-}
-
-/// Connects as the profile would with the `amendments`.
-pub(super) async fn check(profile: &Path, amendments: &[(&str, &str)], token: &str) -> Acceptance {
+/// Connects as the profile would with the `amendments`. Returns lines that describe the user.
+pub(super) async fn check(profile: &Path, amendments: &[(&str, &str)], token: &str) -> Result<Vec<String>, Failure> {
     let user = async { describe_user(&connect(profile, amendments, token).await?, token).await };
-    match user.await {
-        Ok(lines) => Acceptance::Accepted(lines.iter().map(|line| printable(line)).collect()),
+    Err(Failure::Message(match user.await {
+        Ok(lines) => return Ok(lines.iter().map(|line| printable(line)).collect()),
         Err(Failure::Client(error)) if error.code() == Some(ErrorCode::SaslAuthenticationFailed) => {
-            if !error.to_string().contains("invalid_token") {
-                return Acceptance::Rejected(format!("the cluster rejects the login, so it is not saved: {error}"));
+            if error.to_string().contains("invalid_token") {
+                format!(
+                    "the cluster rejects the provider's token, so the login is not saved: {error}\n{}. --scope and --audience \
+                     choose the API that a token is for. The broker's log has the cause, in a line with `login failed`.",
+                    printable(&describe_token(token))
+                )
+            } else {
+                format!("the cluster rejects the login, so it is not saved: {error}")
             }
-            Acceptance::Rejected(format!(
-                "the cluster rejects the provider's token, so the login is not saved: {error}\n{}. --scope and --audience \
-                 choose the API that a token is for. The broker's log has the cause, in a line with `login failed`.",
-                printable(&describe_token(token))
-            ))
         }
-        Err(failure) => Acceptance::Unknown(failure),
-    }
+        Err(why) => format!("it is unknown whether the cluster accepts the token, so the login is not saved: {why}"),
+    }))
 }
 
 async fn connect(profile: &Path, amendments: &[(&str, &str)], token: &str) -> Result<Client, Failure> {

@@ -13,10 +13,8 @@ use clap::Args;
 use raftsman_cli_support::addressing::profiles::Profiles;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{Properties, block_on, read_values, variable};
-use raftsman_cli_support::output::{complain, say};
+use raftsman_cli_support::output::say;
 use raftsman_cli_support::saved_credentials::{CREDENTIALS_FILE, CredentialsFile, ProviderOptions, SavedCredentials};
-
-use self::acceptance::Acceptance;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
@@ -96,12 +94,7 @@ pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
         [("security.protocol", protocol), ("sasl.mechanism", "OAUTHBEARER"), (CREDENTIALS_FILE, &location)];
     let user = block_on(async {
         let tokens = device_flow::run(&provider).await?;
-        let user = match acceptance::check(&path, &amendments, tokens.access_token()).await {
-            Acceptance::Accepted(user) => Ok(user),
-            Acceptance::Rejected(why) => return Err(Failure::Message(why)),
-            // The token may be fine, or be meant only for `--print-token`.
-            Acceptance::Unknown(why) => Err(why),
-        };
+        let user = acceptance::check(&path, &amendments, tokens.access_token()).await?;
         let _lock = file.lock().await?;
         file.write(&SavedCredentials { provider, tokens: Some(tokens) }).map(|()| user)
     })?;
@@ -113,10 +106,7 @@ pub fn log_in(arguments: &LogInArguments) -> Result<ExitCode, Failure> {
         true => say!("Logged in. Commands use {name} by default."),
         false => say!("Logged in. Add --profile {name} to commands, or run `raftsman profile use {name}`."),
     }
-    match user {
-        Ok(lines) => lines.iter().for_each(|line| say!("{line}")),
-        Err(why) => complain!("WARN it is unknown whether the cluster accepts the token: {why}"),
-    }
+    user.iter().for_each(|line| say!("{line}"));
     Ok(ExitCode::SUCCESS)
 }
 

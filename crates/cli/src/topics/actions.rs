@@ -13,7 +13,7 @@ use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
-use super::lookup::{LogRanges, find_topic, is_internal, resource};
+use super::lookup::{LogRanges, check_not_recreated, find_topic, is_internal, resource};
 use super::storage::{add_storage, preview_deletion};
 use super::trim::{Trim, trim};
 use crate::declarative::setting_with_units;
@@ -94,7 +94,7 @@ pub struct Alter {
 
 pub fn run(action: &Action, target: &Target, format: Format) -> Result<(), Failure> {
     block_on(async {
-        let client = &target.admin().await?;
+        let client = &target.admin_for(matches!(action, Action::List { .. } | Action::Describe { .. })).await?;
         let servers = target.connection.bootstrap_server()?;
         let outcome = match action {
             Action::List { all } => list(client, *all, format).await,
@@ -139,17 +139,21 @@ async fn delete(
     confirm: impl FnOnce() -> Result<(), Failure>,
     format: Format,
 ) -> Result<(), Failure> {
+    let mut confirmed = Vec::new();
     for topic in topics {
-        if is_internal(topic, &find_topic(client, topic).await?) && !includes_internal {
+        let found = find_topic(client, topic).await?;
+        if is_internal(topic, &found) && !includes_internal {
             return Err(Failure::Message(format!(
                 "{topic} is an internal topic, in which the cluster keeps its own state, so nothing was deleted. To \
                  remove a group or a subject, use `raftsman groups delete` or `raftsman schemas delete`. --force \
                  deletes the topic anyway"
             )));
         }
+        confirmed.push((topic, found));
     }
     confirm()?;
-    for topic in topics {
+    for (topic, found) in confirmed {
+        check_not_recreated(client, topic, &found, "it was not deleted").await?;
         client.delete_topic(topic).await?;
         format.done("Deleted", "topic", topic);
     }
@@ -218,39 +222,44 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     if format.json || format.is_for_terminal() {
         add_storage(client, name, &topic, settings.as_deref().unwrap_or_default(), &mut described).await;
     }
-    described["settings"] = match settings {
+    let (entries, failure) = match settings {
         Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
             complain!("WARN the settings are not shown, because they need the permission DescribeConfigs");
-            Value::Null
+            (None, None)
         }
-        entries => {
-            let shown = entries?.into_iter().filter(|entry| shows_all || entry.source != ConfigSource::DEFAULT);
-            shown.map(|it| json!({ "setting": it.name, "value": it.value, "source": it.source.name() })).collect()
-        }
+        Err(error) => (None, Some(Failure::Message(format!("the settings are unknown: {error}")))),
+        Ok(entries) => (Some(entries), None),
     };
+    described["settings"] = entries.map_or(Value::Null, |entries| {
+        let shown = entries.into_iter().filter(|entry| shows_all || entry.source != ConfigSource::DEFAULT);
+        shown.map(|it| json!({ "setting": it.name, "value": it.value, "source": it.source.name() })).collect()
+    });
     let sections = [
         ("partitions", &["PARTITION", "LEADER", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET"][..]),
         ("settings", &["SETTING", "VALUE", "SOURCE"]),
     ];
     let storage: &[&str] = if format.is_for_terminal() { &["SIZE", "RETENTION"] } else { &[] };
     format.sections(&described, &[&SUMMARY, storage].concat(), &sections);
-    ranges.check_complete()
+    ranges.check_complete().and(failure.map_or(Ok(()), Err))
 }
 
-/// Brokers accept the deletion of any name.
-fn warn_of_unknown_settings(deleted: &[String]) {
+/// Brokers accept the deletion of any name. A setting of a vendor or a plugin is known if the topic has it.
+async fn check_deleted_settings(client: &Client, topic: &str, deleted: &[String]) -> Result<(), Failure> {
     for name in deleted.iter().filter(|name| TopicConfig::key(name).is_none()) {
-        let meant = similar(name, TopicConfig::KEYS.iter().map(|key| key.name));
-        let tip = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
-        complain!("WARN {name} is not a known topic setting{tip}");
+        if client.describe_configs(&resource(topic)).await?.iter().all(|entry| entry.name != *name) {
+            let meant = similar(name, TopicConfig::KEYS.iter().map(|key| key.name));
+            let tip = meant.map(|meant| format!("; did you mean {meant}?")).unwrap_or_default();
+            return Err(Failure::Usage(format!("{name} is not a known topic setting{tip}")));
+        }
     }
+    Ok(())
 }
 
 async fn alter(client: &Client, arguments: &Alter, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.topic;
     let found = find_topic(client, name).await?;
     let present = i32::try_from(found.partitions.len()).unwrap_or(i32::MAX);
-    warn_of_unknown_settings(&arguments.delete_config);
+    check_deleted_settings(client, name, &arguments.delete_config).await?;
     let count = arguments.partitions.unwrap_or(present);
     if count < present {
         return Err(Failure::Usage(format!("topic {name} has {present} partitions, and their number can only grow")));
@@ -263,6 +272,7 @@ async fn alter(client: &Client, arguments: &Alter, servers: &str, format: Format
         preview_deletion(client, name, &found, &arguments.config, &arguments.delete_config).await;
         confirm(arguments.yes, &format!("This can delete records. Change {key} of {name} on {servers}"))?;
     }
+    check_not_recreated(client, name, &found, "nothing was changed").await?;
     let set = arguments.config.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
     let changes = Vec::from_iter(set.chain(arguments.delete_config.iter().cloned().map(ConfigChange::Delete)));
     if !changes.is_empty() {

@@ -5,6 +5,7 @@ use std::io::{IsTerminal, stderr};
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::{Client, ConfigResource, OffsetAt, Offsets, ResourceKind, TopicMetadata};
 use raftsman_settings::syntax::similar;
+use raftsman_settings::topic::CLEANUP_POLICY;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
 
 /// Describes a topic, and never creates it.
@@ -31,6 +32,29 @@ pub async fn find_topic(client: &Client, name: &str) -> Result<TopicMetadata, Fa
         None => "see `raftsman topics list` and `raftsman topics create`".to_owned(),
     };
     Err(Failure::Message(format!("there is no topic {name}; {remedy}")))
+}
+
+/// Fails if the name now belongs to another topic than the one that was `found` before a preview or a long read.
+pub async fn check_not_recreated(
+    client: &Client,
+    name: &str,
+    found: &TopicMetadata,
+    outcome: &str,
+) -> Result<(), Failure> {
+    if find_topic(client, name).await?.id == found.id {
+        return Ok(());
+    }
+    Err(Failure::Message(format!("{name} was recreated meanwhile, so {outcome}")))
+}
+
+/// `None` if the user may not read the topic's settings.
+pub async fn cleanup_policy(client: &Client, topic: &str) -> Option<String> {
+    let settings = client.describe_configs(&resource(topic)).await.ok()?;
+    settings.into_iter().find(|it| it.name == CLEANUP_POLICY.name())?.value
+}
+
+pub async fn is_compacted(client: &Client, topic: &str) -> Option<bool> {
+    Some(cleanup_policy(client, topic).await?.contains("compact"))
 }
 
 /// The partitions with these numbers, or all partitions if there is no number.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use raftsman_cli_support::output::complain;
+use raftsman_cli_support::output::{complain, count};
 use raftsman_client::{Client, ConfigEntry, ConfigSource, TopicMetadata};
 use raftsman_settings::topic::{CLEANUP_POLICY, RETENTION_BYTES, RETENTION_MS};
 use raftsman_types::{size, span};
@@ -88,6 +88,10 @@ pub async fn preview_deletion(
         None if deleted.iter().any(|name| name == key) => inherited(entry(key)?),
         None => old(key),
     };
+    let compacts = |policy: Option<String>| policy.is_some_and(|policy| policy.contains("compact"));
+    if compacts(new(CLEANUP_POLICY.name())) && !compacts(old(CLEANUP_POLICY.name())) {
+        preview_compaction(client, name).await;
+    }
     let deletes = |policy: Option<String>| policy.is_none_or(|policy| policy.contains("delete"));
     if !deletes(new(CLEANUP_POLICY.name())) {
         return;
@@ -101,6 +105,16 @@ pub async fn preview_deletion(
     }
     if let Some(retention_bytes) = new_limit(RETENTION_BYTES.name()) {
         preview_size_limit(client, name, topic, retention_bytes).await;
+    }
+}
+
+async fn preview_compaction(client: &Client, name: &str) {
+    complain!("Compaction deletes all records of {name} without a key, and all but the newest record of each key.");
+    // The sample only adds a count, and needs the permission Read.
+    let recent = client.recent_records(name, &[]).await.unwrap_or_default();
+    let without_key = recent.iter().filter(|record| record.key.is_none()).count();
+    if without_key > 0 {
+        complain!("Of {}, {without_key} have no key.", count(recent.len(), "recent record"));
     }
 }
 

@@ -6,10 +6,9 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
 use raftsman_client::{Client, OffsetAt, Offsets, ResetTo};
 use raftsman_schemas::readable::timestamp_text;
-use raftsman_settings::topic::CLEANUP_POLICY;
 use serde_json::json;
 
-use super::lookup::{LogRanges, find_partitions, find_topic, is_internal, resource};
+use super::lookup::{LogRanges, check_not_recreated, cleanup_policy, find_partitions, find_topic, is_internal};
 use crate::position::{now_ms, plan, position};
 
 #[derive(Debug, Args)]
@@ -33,22 +32,11 @@ pub struct Trim {
 /// Rejects the typos that would delete far more than was meant.
 fn past_position(text: &str) -> Result<ResetTo, &'static str> {
     match position(text)? {
-        _ if text.split(|it: char| !it.is_alphabetic()).any(|unit| unit == "M") => {
-            Err("M may mean months or minutes: use d for days, or m for minutes")
-        }
         ResetTo::Log(OffsetAt::Time(time)) if time > now_ms() => {
             Err("this time is in the future; `end` deletes all records")
         }
         position => Ok(position),
     }
-}
-
-/// Brokers delete by offset or age only with the policy `delete`. If the policy is not readable, they decide.
-async fn is_only_compacted(client: &Client, topic: &str) -> bool {
-    let settings = client.describe_configs(&resource(topic)).await.unwrap_or_default();
-    settings
-        .iter()
-        .any(|it| it.name == CLEANUP_POLICY.name() && it.value.as_deref().is_some_and(|it| !it.contains("delete")))
 }
 
 /// The first and the new first offset of each partition.
@@ -78,7 +66,8 @@ pub async fn trim(client: &Client, arguments: &Trim, servers: &str, format: Form
     let found = find_topic(client, topic).await?;
     if is_internal(topic, &found) {
         return Err(Failure::Message(format!("the cluster keeps its own state in {topic}, so it is not trimmed")));
-    } else if is_only_compacted(client, topic).await {
+    } else if cleanup_policy(client, topic).await.is_some_and(|policy| !policy.contains("delete")) {
+        // Brokers delete by offset or age only with the policy `delete`. If the policy is not readable, they decide.
         return Err(Failure::Message(format!(
             "{topic} is compacted, and can be trimmed only if its cleanup.policy includes delete"
         )));
@@ -106,9 +95,7 @@ pub async fn trim(client: &Client, arguments: &Trim, servers: &str, format: Form
         return Ok(());
     }
     confirm(arguments.yes, &format!("This cannot be undone. Delete up to {records} of {topic} from {servers}"))?;
-    if find_topic(client, topic).await?.id != found.id {
-        return Err(Failure::Message(format!("{topic} was recreated meanwhile, so nothing was deleted")));
-    }
+    check_not_recreated(client, topic, &found, "nothing was deleted").await?;
     let results = client.delete_records(&new).await;
     let mut failures = results.into_iter().filter_map(|(at, result)| Some((at, result.err()?))).peekable();
     if let Some(cause) = failures.peek().map(|(_, error)| error.to_string()) {

@@ -4,15 +4,16 @@ use futures::future::join_all;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, say};
 use raftsman_client::Client;
-use raftsman_metadata::Acl;
+use raftsman_metadata::Permission;
 use raftsman_settings::node;
 use raftsman_types::{ErrorCode, listed};
 use tokio::time::timeout;
 
-use super::terms::{ByPattern, Entry, Pattern, creation, filter, halves};
+use super::terms::{ByPattern, Entry, Pattern, creation, filter, halves, known_acl};
 
 /// Creates all ACLs with one request, so that they take effect together.
 pub(super) async fn add(client: &Client, wanted: &ByPattern) -> Result<(), Failure> {
+    check_effects(wanted)?;
     let mut creations = Vec::new();
     for (pattern, entries) in wanted {
         let existing = match describe(client, [Some(pattern)]).await {
@@ -34,7 +35,6 @@ pub(super) async fn add(client: &Client, wanted: &ByPattern) -> Result<(), Failu
     if !creations.is_empty() {
         client.create_acls(creations).await?;
     }
-    warn_of_entries_without_effect(wanted);
     if wanted.values().flatten().any(|entry| entry.principal.starts_with("Group:")) {
         warn_of_brokers_without_groups(client).await;
     }
@@ -58,21 +58,19 @@ async fn warn_of_brokers_without_groups(client: &Client) {
     }
 }
 
-/// Kafka accepts these ACLs, although they match no client.
-fn warn_of_entries_without_effect(added: &ByPattern) {
-    let mut warnings = BTreeSet::new();
-    for Entry { principal, host, .. } in added.values().flatten() {
-        if !Acl::is_valid_host(host) {
-            warnings
-                .insert(format!("no client has the host {host}: give an IP address, or a network as in 10.0.0.0/8"));
-        }
-        if principal == "Group:*" {
-            warnings.insert("Group:* is not a wildcard: for everybody, write User:*".to_owned());
-        } else if !principal.starts_with("User:") && !principal.starts_with("Group:") {
-            warnings.insert(format!("no client has the principal {principal}: principals begin with User: or Group:"));
+/// Kafka accepts ACLs that match nothing. Such an ALLOW opens nothing, but such a DENY leaves open what it names.
+fn check_effects(wanted: &ByPattern) -> Result<(), Failure> {
+    let all = wanted.iter().flat_map(|(pattern, entries)| entries.iter().map(move |entry| creation(pattern, entry)));
+    for acl in all.filter_map(|acl| known_acl(&acl)) {
+        match (acl.why_ineffective(), acl.permission) {
+            (None, _) => {}
+            (Some(why), Permission::Allow) => complain!("Warning: {acl} has no effect: {why}"),
+            (Some(why), Permission::Deny) => {
+                return Err(Failure::Message(format!("{acl} would deny nothing: {why}. No ACL was added")));
+            }
         }
     }
-    warnings.iter().for_each(|warning| complain!("Warning: {warning}"));
+    Ok(())
 }
 
 pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool) -> Result<(), Failure> {

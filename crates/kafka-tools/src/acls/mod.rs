@@ -7,6 +7,7 @@ mod terms;
 use std::process::ExitCode;
 
 pub use arguments::AclsArguments;
+pub use terms::known_acl;
 
 use self::arguments::Action;
 use raftsman_cli_support::failure::Failure;

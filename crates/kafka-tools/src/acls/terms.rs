@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use raftsman_metadata::{AclFilter, Operation, PatternType, Permission, ResourceType};
+use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_acls::AclCreation;
 use raftsman_protocol::messages::delete_acls::DeleteAclsFilter;
@@ -63,6 +63,19 @@ pub(super) fn creation(pattern: &Pattern, entry: &Entry) -> AclCreation {
         operation: entry.operation,
         permission_type: entry.permission,
     }
+}
+
+/// `None` for an ACL whose codes this release lacks.
+pub fn known_acl(acl: &AclCreation) -> Option<Acl> {
+    Some(Acl {
+        principal: acl.principal.as_str().into(),
+        resource_type: ResourceType::from_code(acl.resource_type)?,
+        name: acl.resource_name.as_str().into(),
+        pattern_type: PatternType::from_code(acl.resource_pattern_type)?,
+        host: acl.host.as_str().into(),
+        operation: Operation::from_code(acl.operation)?,
+        permission: Permission::from_code(acl.permission_type)?,
+    })
 }
 
 pub(super) fn halves(acl: &AclCreation) -> (Pattern, Entry) {

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_cli_support::delivery::OutputGuard;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ClientProperties, TopicFilter};
 use raftsman_cli_support::output::complain;
@@ -16,7 +17,7 @@ use super::subscription::{PartitionCounts, Subscription, missing};
 /// Where records come from.
 pub enum Source {
     /// A member of a group, which notices added partitions itself. Boxed because it is large.
-    Group(Box<GroupConsumer>, Topics),
+    Group(Box<GroupConsumer>, Topics, Arc<OutputGuard>),
     /// All partitions of the topics. Kafka's tool makes up a group for that, which commits nothing.
     All(Consumer, Topics),
     Partitions(Consumer, Vec<TopicPartition>),
@@ -66,7 +67,13 @@ impl Source {
         }
         let topics = Topics { found: subscription.follow(client.clone(), read.clone()), read };
         if let Some(group) = group {
-            return Ok(Source::Group(Box::new(GroupConsumer::new(client, topics.names(), group, options)), topics));
+            let mut member = Box::new(GroupConsumer::new(client, topics.names(), group, options));
+            let guard = Arc::<OutputGuard>::default();
+            // A reader that exits after a single record has still got all that was asked for.
+            if arguments.max_messages != Some(1) {
+                member.guard_commits(guard.clone());
+            }
+            return Ok(Source::Group(member, topics, guard));
         }
         let no_start = || Failure::Usage("auto.offset.reset=none needs a --group with committed offsets".to_owned());
         let start = options.offset_reset.start().ok_or_else(no_start)?;
@@ -95,7 +102,7 @@ impl Source {
     /// The next records.
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, ClientError> {
         match self {
-            Source::Group(group, topics) => {
+            Source::Group(group, topics, _) => {
                 if topics.update().is_some_and(|before| !before.keys().eq(topics.read.keys())) {
                     group.subscribe(topics.names()).await?;
                 }
@@ -116,25 +123,26 @@ impl Source {
     /// The partitions that are being read.
     pub fn partitions(&self) -> Vec<TopicPartition> {
         match self {
-            Source::Group(group, _) => group.partitions().to_vec(),
+            Source::Group(group, ..) => group.partitions().to_vec(),
             Source::All(_, topics) => topics.partitions(),
             Source::Partitions(_, partitions) => partitions.clone(),
         }
     }
 
-    /// Marks a record as printed. Only those are committed.
+    /// Marks a record as printed. Only those are committed, once the reader of the output has taken them.
     pub fn processed(&mut self, record: &ConsumerRecord) {
-        if let Source::Group(group, _) = self {
+        if let Source::Group(group, ..) = self {
             group.processed(record);
         }
     }
 
     /// Commits and leaves, where that applies.
-    pub async fn close(self) -> Result<(), ClientError> {
-        match self {
-            Source::Group(group, _) => group.close().await,
-            Source::All(..) | Source::Partitions(..) => Ok(()),
+    pub async fn close(self) -> Result<(), Failure> {
+        if let Source::Group(group, _, guard) = self {
+            group.close().await?;
+            guard.outcome()?;
         }
+        Ok(())
     }
 }
 

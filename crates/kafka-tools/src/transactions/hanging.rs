@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::Table;
+use raftsman_cli_support::visibility::all_topics;
 use raftsman_client::{Client, ProducerDescription, TransactionFilter};
 use raftsman_types::{ErrorCode, TopicPartition};
 
@@ -42,7 +43,7 @@ async fn partitions(client: &Client, scope: &FindHanging) -> Result<Vec<TopicPar
     let topic = scope.topic.as_deref();
     let metadata = match topic {
         Some(topic) => client.describe_topics(Some(&[topic])).await?,
-        None => client.describe_topics(None).await?,
+        None => all_topics(client).await?,
     };
     let mut partitions = Vec::new();
     for (name, topic) in &metadata.topics {

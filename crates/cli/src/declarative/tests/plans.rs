@@ -304,6 +304,7 @@ fn a_deny_for_everyone_belongs_to_the_file_that_declares_its_resource() {
         }
     }
     assert!(printed(&deny("pii-*"), &cluster(&deny("pii-*")), false).contains("has no effect"));
+    assert_eq!(plan(&spec(&deny("pii-*")), &cluster(&deny("a")), false).problems.len(), 1);
 }
 
 #[test]

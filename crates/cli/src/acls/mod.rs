@@ -1,5 +1,7 @@
 //! `raftsman acls`: grants, lists and revokes permissions.
 
+mod effect;
+
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
@@ -10,11 +12,12 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::block_on;
 use raftsman_cli_support::output::{complain, count, say};
 use raftsman_client::{Client, DeleteAclsFilter};
+use raftsman_kafka_tools::acls::known_acl;
 use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, Resource, ResourceType};
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
-use crate::declarative::{Subject, acl_creation, acl_filter, known_acl, operation_name, resource_key};
+use crate::declarative::{Subject, acl_creation, acl_filter, operation_name, resource_key};
 use crate::denial::{explained, quoted};
 
 const COLUMNS: [&str; 7] = ["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST"];
@@ -56,24 +59,36 @@ enum Action {
     Create {
         #[command(flatten)]
         grant: Grant,
+        /// Create a DENY even if you cannot change ACLs afterwards.
+        #[arg(long)]
+        allow_lockout: bool,
         /// Do not ask before a DENY.
         #[arg(short, long)]
         yes: bool,
     },
     /// Delete the ACLs that `create` makes with the same flags, or all of a principal.
     #[command(group = ArgGroup::new("what").args(["producer", "consumer", "operation", "all"]).required(true).multiple(true))]
-    Delete {
-        #[command(flatten)]
-        grant: Grant,
-        /// Delete all ACLs that name the principal, including its DENY entries.
-        #[arg(long, conflicts_with_all = [
-            "producer", "consumer", "operation", "topic", "group", "transactional_id", "cluster", "prefixed", "deny", "host",
-        ])]
-        all: bool,
-        /// Do not ask for confirmation.
-        #[arg(short, long)]
-        yes: bool,
-    },
+    Delete(Revocation),
+}
+
+#[derive(Debug, Args)]
+struct Revocation {
+    #[command(flatten)]
+    grant: Grant,
+    /// Delete all ACLs that name the principal, including its DENY entries.
+    #[arg(long, conflicts_with_all = [
+        "producer", "consumer", "operation", "topic", "group", "transactional_id", "cluster", "prefixed", "deny", "host",
+    ])]
+    all: bool,
+    /// Delete the ACLs even if the principal keeps the access in another way, as when a new ACL replaces them.
+    #[arg(long)]
+    allow_remaining_access: bool,
+    /// Delete the ACLs even if you cannot change ACLs afterwards.
+    #[arg(long)]
+    allow_lockout: bool,
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    yes: bool,
 }
 
 #[derive(Debug, Args)]
@@ -144,11 +159,6 @@ impl Grant {
                 return Err("a name is empty".to_owned());
             }
             let is_prefix = self.prefixed && resource != Resource::Cluster;
-            if resource.name().ends_with('*') && (is_prefix || resource.name() != "*") {
-                return Err(format!(
-                    "* is a wildcard only as the whole name: for {resource}, drop it and add --prefixed"
-                ));
-            }
             acls.extend(self.operations_on(resource)?.into_iter().map(|operation| Acl {
                 principal: self.principal.as_str().into(),
                 pattern_type: if is_prefix { PatternType::Prefixed } else { PatternType::Literal },
@@ -158,6 +168,12 @@ impl Grant {
             }));
         }
         if acls.is_empty() { Err("add --topic, --group, --transactional-id or --cluster".to_owned()) } else { Ok(acls) }
+    }
+
+    fn effective_acls(&self) -> Result<BTreeSet<Acl>, String> {
+        let acls = self.acls()?;
+        let ineffective = acls.iter().find_map(|acl| Some((Subject::Acl(acl.clone()), acl.why_ineffective()?)));
+        ineffective.map_or(Ok(acls), |(subject, why)| Err(format!("the {subject} would have no effect: {why}")))
     }
 
     fn operations_on(&self, resource: Resource<'_>) -> Result<Vec<Operation>, String> {
@@ -173,27 +189,43 @@ impl Grant {
     }
 }
 
+impl Revocation {
+    /// Those of the named ACLs whose access must end. Roles share their other ACLs, such as Describe.
+    fn access(&self, named: &BTreeSet<Acl>) -> BTreeSet<Acl> {
+        let is_meant = |acl: &&Acl| match acl.operation {
+            _ if !self.grant.operation.is_empty() => true,
+            operation if self.all => operation != Operation::Describe,
+            operation => {
+                acl.resource_type == ResourceType::Topic && matches!(operation, Operation::Read | Operation::Write)
+            }
+        };
+        named.iter().filter(is_meant).cloned().collect()
+    }
+}
+
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
     let target = cluster.resolve()?;
     let named = match action {
-        Action::Create { grant, .. } | Action::Delete { grant, all: false, .. } => {
-            grant.acls().map_err(Failure::Usage)?
-        }
-        Action::List { .. } | Action::Delete { .. } => BTreeSet::new(),
+        Action::Create { grant, .. } => grant.effective_acls().map_err(Failure::Usage)?,
+        Action::Delete(Revocation { grant, all: false, .. }) => grant.acls().map_err(Failure::Usage)?,
+        Action::List { .. } | Action::Delete(_) => BTreeSet::new(),
     };
     block_on(async {
-        let (client, servers) = (&target.admin().await?, target.connection.bootstrap_server()?);
+        let client = &target.admin_for(matches!(action, Action::List { .. })).await?;
+        let servers = target.connection.bootstrap_server()?;
         let (operation, outcome) = match action {
             Action::List { principal, topic } => {
                 (Operation::Describe, list(client, principal.as_deref(), topic.as_deref(), *format).await)
             }
-            Action::Create { grant, yes } => {
-                confirm(*yes || !grant.deny, &format!("Deny this to {} on {servers}", printable(&grant.principal)))?;
+            Action::Create { grant, allow_lockout, yes } => {
+                if grant.deny {
+                    check_denials(client, &named, *allow_lockout).await?;
+                    confirm(*yes, &format!("Deny this to {} on {servers}", printable(&grant.principal)))?;
+                }
                 (Operation::Alter, create(client, &grant.principal, &named, *format).await)
             }
-            Action::Delete { grant, yes, .. } => {
-                let question = |acls: &str| confirm(*yes, &format!("Delete {acls} from {servers}"));
-                (Operation::Alter, delete(client, &grant.principal, &named, question, *format).await)
+            Action::Delete(revocation) => {
+                (Operation::Alter, delete(client, revocation, &named, servers, *format).await)
             }
         };
         explained(client, &[(operation, Resource::Cluster)], outcome).await.map(|()| ExitCode::SUCCESS)
@@ -245,6 +277,14 @@ fn report(verb: &str, acls: &BTreeSet<Acl>, format: Format) {
     }
 }
 
+async fn check_denials(client: &Client, named: &BTreeSet<Acl>, allows_lockout: bool) -> Result<(), Failure> {
+    effect::check_super_users(client, named).await?;
+    if allows_lockout || named.iter().all(|acl| acl.resource_type != ResourceType::Cluster) {
+        return Ok(());
+    }
+    effect::check_lockout(client, &acls_of(client, None).await?, named, &BTreeSet::new()).await
+}
+
 async fn create(client: &Client, principal: &str, acls: &BTreeSet<Acl>, format: Format) -> Result<(), Failure> {
     let results = client.create_each_acl(acls.iter().map(acl_creation).collect()).await?;
     let created = acls.iter().zip(&results).filter(|(_, result)| result.is_ok()).map(|(acl, _)| acl.clone());
@@ -261,20 +301,30 @@ async fn create(client: &Client, principal: &str, acls: &BTreeSet<Acl>, format: 
 /// Deletes all ACLs of the principal if none is `named`.
 async fn delete(
     client: &Client,
-    principal: &str,
+    revocation: &Revocation,
     named: &BTreeSet<Acl>,
-    confirm: impl FnOnce(&str) -> Result<(), Failure>,
+    servers: &str,
     format: Format,
 ) -> Result<(), Failure> {
-    let mut acls = acls_of(client, Some(principal)).await?;
-    acls.retain(|acl| named.is_empty() || named.contains(acl));
+    let principal = &*revocation.grant.principal;
+    let present = acls_of(client, None).await?;
+    let is_named = |acl: &Acl| *acl.principal == *principal && (named.is_empty() || named.contains(acl));
+    let (acls, remaining): (BTreeSet<Acl>, BTreeSet<Acl>) = present.iter().cloned().partition(is_named);
     if acls.is_empty() {
         let principal = quoted(principal);
         return Err(Failure::Message(format!("there is no such ACL; see `raftsman acls list {principal}`")));
     }
+    if !revocation.allow_remaining_access {
+        effect::check_revocation(client, &revocation.access(if named.is_empty() { &acls } else { named }), &remaining)
+            .await?;
+    }
+    if !revocation.allow_lockout && acls.iter().any(|acl| acl.resource_type == ResourceType::Cluster) {
+        effect::check_lockout(client, &present, &BTreeSet::new(), &acls).await?;
+    }
     let denials = acls.iter().filter(|acl| acl.permission == Permission::Deny).count();
     let of_denials = if denials > 0 { format!(", {denials} of them DENY entries,") } else { String::new() };
-    confirm(&format!("{} of {}{of_denials}", count(acls.len(), "ACL"), printable(principal)))?;
+    let what = format!("{} of {}{of_denials}", count(acls.len(), "ACL"), printable(principal));
+    confirm(revocation.yes, &format!("Delete {what} from {servers}"))?;
     client.delete_acls(acls.iter().map(acl_filter).collect()).await?;
     report("Deleted", &acls, format);
     Ok(())
@@ -302,10 +352,11 @@ mod tests {
             ),
             ("a -o Write -g g", "has no operation Write"),
             ("a --producer -t x -g g", "needs nothing on group"),
-            ("a -o Read -t x*", "add --prefixed"),
+            ("a -o Read -t x*", "make the ACL prefixed"),
+            ("a -o Write -t *.secret --deny", "would have no effect"),
             ("a -o Read", "add --topic"),
         ] {
-            let acls = Line::parse_from(format!("acls {line}").split(' ')).grant.acls();
+            let acls = Line::parse_from(format!("acls {line}").split(' ')).grant.effective_acls();
             let text =
                 acls.map_or_else(|why| why, |acls| acls.into_iter().map(|it| Subject::Acl(it).to_string()).collect());
             assert!(expected.split('|').all(|part| text.contains(part)), "{line}: {text}");

@@ -1,0 +1,30 @@
+//! Metadata silently omits the topics that a user may not describe. A verdict about the whole cluster needs them all.
+
+use raftsman_client::{Client, Metadata};
+use raftsman_types::ErrorCode;
+
+use crate::failure::Failure;
+use crate::output::count;
+
+/// The metadata of all topics.
+///
+/// # Errors
+/// The user may not describe some topics, or cannot tell. No server responds.
+pub async fn all_topics(client: &Client) -> Result<Metadata, Failure> {
+    let metadata = client.describe_topics(None).await?;
+    let why = match client.describe_integrity(None, true).await.map(|it| it.hidden_topics) {
+        Ok(0) => return Ok(metadata),
+        Ok(hidden) => format!("you may not describe {}", count(hidden.unsigned_abs() as usize, "topic")),
+        // Kafka does not count hidden topics, and counting needs Describe on the cluster.
+        Err(_) if may_describe_any_topic(client).await? => return Ok(metadata),
+        Err(_) => "there may be topics that you may not describe".to_owned(),
+    };
+    Err(Failure::Message(format!("{why}, and this needs a view of all topics: Describe on the topic *")))
+}
+
+/// Only a wildcard ACL matches a random name.
+pub async fn may_describe_any_topic(client: &Client) -> Result<bool, Failure> {
+    let name = format!("{:x}", rand::random::<u128>());
+    let described = client.describe_topics(Some(&[&name])).await?;
+    Ok(described.topics.values().all(|topic| topic.error != ErrorCode::TopicAuthorizationFailed))
+}
