@@ -3,6 +3,7 @@
 mod applications;
 mod chaos;
 mod cluster;
+mod commands;
 mod compat;
 mod corruption;
 mod disk_faults;

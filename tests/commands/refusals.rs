@@ -1,0 +1,155 @@
+//! Commands that stop before they do harm, and that keep what they were not asked to change.
+
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
+
+use crate::cluster::short_records::{check, run, start};
+
+#[test]
+fn produce_writes_nothing_that_it_knows_to_be_wrong() {
+    let cluster = start("--topic plain:1");
+    let old = r#"echo '{"value": 1, "timestamp_ms": 1700000000000}' | raftsman produce plain --records"#;
+    let key_schema = |doc: &str| {
+        format!(
+            r#"echo '{{"type": "record", "name": "Key", "doc": "{doc}", "fields": [{{"name": "id", "type": "int"}}]}}' > key.avsc
+            raftsman schemas register key.avsc --subject customers-key"#
+        )
+    };
+    let proto = |messages: &str| {
+        format!(
+            r#"echo 'syntax = "proto3"; {messages}' > o.proto; raftsman schemas register o.proto --subject orders-value"#
+        )
+    };
+    let (order, item) = ("message Order { string id = 1; }", "message Item { string id = 1; }");
+    check(
+        &cluster,
+        &[
+            (old, 1, "the next retention check could delete it"),
+            (r"printf '[\n 1,\n 2\n]' | raftsman produce plain", 1, "--json-array"),
+            ("raftsman produce plain -k nobody --tombstone", 1, "no record of plain has the key nobody"),
+            ("raftsman consume plain", 0, "no records"),
+            ("raftsman produce plain -k nobody --tombstone --partitioner murmur2", 0, "Produced 1 record"),
+            (
+                "raftsman topics alter plain -c cleanup.policy=compact",
+                0,
+                "Compaction deletes all records of plain without",
+            ),
+            ("raftsman topics create customers -p 5 -c cleanup.policy=compact; raftsman topics create orders", 0, ""),
+            (&key_schema("first"), 0, ""),
+            (r#"for id in 7 8; do echo old | raftsman produce customers -k "{\"id\": $id}"; done"#, 0, ""),
+            (&key_schema("second"), 0, ""),
+            (r#"raftsman produce customers -k '{"id":7}' --tombstone"#, 0, ""),
+            (r#"echo new | raftsman produce customers -k '{"id": 8}'"#, 0, ""),
+            ("echo [$(raftsman consume customers --latest --values)]", 0, "[new]"),
+            (&proto(order), 0, ""),
+            (r#"echo '{"id": "a"}' | raftsman produce orders"#, 0, ""),
+            (&proto(&format!("{item} {order}")), 0, ""),
+            (r#"echo '{"id": "b"}' | raftsman produce orders"#, 1, "are of the message Order"),
+            (r#"echo '{"id": "b"}' | raftsman produce orders --message Order"#, 0, "Produced 1 record"),
+        ],
+    );
+}
+
+#[test]
+fn schema_commands_register_what_serializers_look_up_and_keep_the_level() {
+    let cluster = start("");
+    let files = r#"file() { name=$1; shift; echo "syntax = \"proto3\"; $*" > $name.proto; }
+        file money 'message Money {}'; file item 'import "money.proto"; message Item { Money price = 1; }'
+        file order 'import "money.proto"; import "item.proto"; message Order { Item item = 1; Money total = 2; }'
+        file reversed 'import "item.proto"; import "money.proto"; message Order { Item item = 1; Money total = 2; }'
+        file indirect 'import "item.proto"; message Order { Money total = 2; }'"#;
+    let references = |name: &str| {
+        format!(
+            "raftsman schemas register {name}.proto --subject {name} >&2
+            echo $(raftsman schemas show {name} --json | grep -o '\"name\":\"[a-z]*' | cut -c9-)"
+        )
+    };
+    check(
+        &cluster,
+        &[
+            (files, 0, ""),
+            (&references("order"), 0, "money item\n"),
+            (&references("reversed"), 0, "item money\n"),
+            ("raftsman schemas check indirect.proto", 1, "not valid"),
+            ("raftsman schemas register order.proto --subject order", 0, "Nothing has changed: it is version 1"),
+            ("raftsman schemas compatibility order --set FULL_TRANSITIVE; raftsman schemas delete order", 0, ""),
+            ("echo [$(raftsman schemas compatibility order)]", 0, "[FULL_TRANSITIVE]"),
+            ("echo [$(raftsman schemas compatibility order --unset)]", 0, "[BACKWARD]"),
+        ],
+    );
+}
+
+#[test]
+fn acl_commands_are_judged_by_their_effect() {
+    let cluster = start("--secure");
+    let as_user =
+        |user: &str, script: &str| format!("unset KAFKA_BOOTSTRAP_SERVERS; export RAFTSMAN_PROFILE={user}; {script}");
+    let admin = |script: &str| as_user("admin", script);
+    let profiles = r"raftsman profile create admin --command-config secure/admin.properties; echo secret > secret
+        raftsman profile create ops --command-config secure/admin.properties --user ops --password-file secret
+        printf '\357\273\277secret\r\n' | raftsman users create ops --password-file - --profile admin
+        raftsman acls create ops --operation All --cluster --profile admin";
+    let grants = "raftsman acls create shop --consumer -t orders -g shop; raftsman acls create shop --producer -t orders --host 127.0.0.1";
+    let kafka_deny = "raftsman kafka-acls --profile admin --add --deny-principal User:a --topic '*.secret'";
+    check(&cluster, &[(profiles, 0, "")]);
+    wait_until("the user's permission", WAIT_TIMEOUT, || {
+        run(&cluster, &as_user("ops", "raftsman acls list")).0 == Some(0)
+    });
+    check(
+        &cluster,
+        &[
+            (&admin("raftsman acls create a --deny -o Write -t '*.secret'"), 1, "would have no effect"),
+            (&admin(kafka_deny), 1, "would deny nothing"),
+            (&admin("raftsman acls create admin --deny -o Write -t orders"), 1, "super.users"),
+            (&admin(grants), 0, ""),
+            (&admin("raftsman acls delete shop --producer -t orders"), 1, "would keep its access"),
+            (&admin("raftsman acls delete shop --producer -t orders --host 127.0.0.1"), 0, "Deleted"),
+            (&as_user("ops", "raftsman acls delete ops --all"), 1, "--allow-lockout"),
+            (&as_user("ops", "raftsman acls create ops --deny -o Alter --cluster"), 1, "--allow-lockout"),
+            (&admin("raftsman acls delete ops --all"), 0, "Deleted"),
+        ],
+    );
+}
+
+#[test]
+fn balance_keeps_the_throttles_of_the_operator() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(2, &[("broker.session.timeout.ms", "20000")]));
+    let tools = cluster.tools();
+    let run = |words: &str| {
+        let words = Vec::from_iter(words.split(' '));
+        tools.run(words[0], &words[1..]).unwrap_or_else(|error| panic!("{error}"))
+    };
+    run(
+        "kafka-topics --create --topic orders --replica-assignment 1,1,1,1 --config leader.replication.throttled.replicas=9:1",
+    );
+    run("kafka-configs --alter --broker 1 --add-config leader.replication.throttled.rate=7000000");
+    let throttles = || {
+        let both = run("kafka-configs --describe --topic orders") + &run("kafka-configs --describe --broker 1");
+        Vec::from_iter(
+            both.split_whitespace().filter(|it| it.contains("throttled") && !it.contains('{')).map(str::to_owned),
+        )
+    };
+    let own = ["leader.replication.throttled.replicas=9:1", "leader.replication.throttled.rate=7000000"];
+    wait_until("the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
+    wait_until("a plan", WAIT_TIMEOUT, || run("balance --max-disk-usage 100").contains("holds more replicas"));
+    for _ in 0..2 {
+        run("balance --execute --throttle 50MB --max-disk-usage 100");
+        wait_until("only the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
+    }
+}
+
+#[test]
+fn describe_prints_what_it_knows_right_after_a_kill() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
+    cluster
+        .tools()
+        .run("kafka-topics", &["--create", "--topic", "orders", "--replica-assignment", "1,2,3"])
+        .expect("a topic");
+    cluster.tools().wait_until_in_sync("orders", 1);
+    let mut command = std::process::Command::new(raftsman_testkit::raftsman_binary());
+    command.args(["topics", "describe", "orders", "--json", "-b", &cluster.nodes[0].client_address.to_string()]);
+    cluster.node(3).kill();
+    let output = command.output().expect("the command starts");
+    let described: serde_json::Value = serde_json::from_slice(&output.stdout).expect("the known part is printed");
+    let ends = Vec::from_iter((0..3).map(|partition| described["partitions"][partition]["end_offset"].as_i64()));
+    assert_eq!((output.status.code(), ends), (Some(1), vec![Some(0), Some(0), None]));
+}
