@@ -105,6 +105,14 @@ fn acl_commands_are_judged_by_their_effect() {
             (&admin("raftsman acls delete shop --producer -t orders --host 127.0.0.1"), 0, "Deleted"),
             (&as_user("ops", "raftsman acls delete ops --all"), 1, "--allow-lockout"),
             (&as_user("ops", "raftsman acls create ops --deny -o Alter --cluster"), 1, "--allow-lockout"),
+            (
+                &admin(
+                    "raftsman acls create ops -o Alter,Describe --cluster; raftsman acls delete ops -o All --cluster --allow-remaining-access",
+                ),
+                0,
+                "",
+            ),
+            (&admin("raftsman kafka-acls --profile ops --remove --force --cluster"), 1, "last administrator"),
             (&admin("raftsman acls delete ops --all"), 0, "Deleted"),
         ],
     );
@@ -135,6 +143,20 @@ fn balance_keeps_the_throttles_of_the_operator() {
         run("balance --execute --throttle 50MB --max-disk-usage 100");
         wait_until("only the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
     }
+}
+
+#[test]
+fn jobs_that_the_reader_of_a_pipe_has_not_used_stay_in_the_queue() {
+    let cluster = start("");
+    let work = "raftsman kafka-console-share-consumer --topic jobs --group jobs --timeout-ms 60000 --max-messages 20";
+    check(
+        &cluster,
+        &[
+            ("raftsman queues create jobs -p 1 --backoff 0; seq 20 | raftsman produce jobs", 0, ""),
+            (&format!("{work} | head -1"), 0, "1\n"),
+            (&format!("echo [$({work} | wc -l)]"), 0, "[20]"),
+        ],
+    );
 }
 
 #[test]

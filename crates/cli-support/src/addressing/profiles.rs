@@ -14,8 +14,8 @@ use super::{DEFAULT_SERVER, PROFILE_VARIABLE, SERVERS, Variables};
 use crate::dialog::{Format, confirm};
 use crate::failure::Failure;
 use crate::kafka::{
-    ClientProperties, ConnectionArguments, Properties, SERVERS_VARIABLE, block_on, key_value, read_values, servers,
-    servers_in, variable,
+    ClientProperties, ConnectionArguments, JAAS_CONFIG, Properties, SERVERS_VARIABLE, block_on, jaas_config, key_value,
+    read_values, servers, servers_in, variable,
 };
 use crate::output::{complain, say};
 use crate::private_file::{read_password, write_private};
@@ -24,7 +24,6 @@ use crate::schema_registry::URL;
 
 /// The file with the name of the selected profile.
 const SELECTED: &str = "selected";
-const JAAS_CONFIG: &str = "sasl.jaas.config";
 const EXTENSION: &str = ".properties";
 
 #[derive(Debug, Args)]
@@ -96,18 +95,11 @@ impl Create {
         let given = Properties::new(read_values(self.command_config.as_deref(), &flags)?);
         let [protocol, mechanism] =
             ["security.protocol", "sasl.mechanism"].map(|key| given.get(key).unwrap_or_default().to_ascii_uppercase());
-        let module = match (protocol.starts_with("SASL_"), mechanism.as_str()) {
-            (true, "PLAIN") => "plain.PlainLoginModule",
-            (true, "SCRAM-SHA-256" | "SCRAM-SHA-512") => "scram.ScramLoginModule",
-            _ => {
-                let remedy = "-X security.protocol=SASL_SSL -X sasl.mechanism=SCRAM-SHA-512";
-                return Err(Failure::Usage(format!("--user needs SASL with a password, as with {remedy}")));
-            }
-        };
-        let [user, password] =
-            [user, &read_password(path)?].map(|text| text.replace('\\', "\\\\").replace('"', "\\\""));
-        let config =
-            format!("org.apache.kafka.common.security.{module} required username=\"{user}\" password=\"{password}\";");
+        let config = jaas_config(&mechanism, user, &read_password(path)?).filter(|_| protocol.starts_with("SASL_"));
+        let config = config.ok_or_else(|| {
+            let remedy = "-X security.protocol=SASL_SSL -X sasl.mechanism=SCRAM-SHA-512";
+            Failure::Usage(format!("--user needs SASL with a password, as with {remedy}"))
+        })?;
         flags.push((JAAS_CONFIG.to_owned(), config));
         Ok(flags)
     }

@@ -25,7 +25,7 @@ pub use key_value::{key_value, raw_key_value};
 pub use offsets::{log_offsets, with_warnings};
 pub use partitions::partitions_of;
 pub use plan_file::read_plan;
-pub use properties::{Properties, class_name, read_values};
+pub use properties::{JAAS_CONFIG, Properties, class_name, jaas_config, read_values};
 pub use raftsman_client::Offsets;
 pub use raftsman_client::describe_unserved;
 pub use servers::{SERVERS_VARIABLE, servers, servers_in, servers_or_variable, variable};

@@ -14,6 +14,8 @@ use raftsman_settings::syntax::{properties, similar};
 use crate::failure::Failure;
 use crate::output::{complain, count};
 
+pub const JAAS_CONFIG: &str = "sasl.jaas.config";
+
 /// Properties that remember which keys the tool has asked for. A tool asks only for keys that it
 /// obeys, and then calls [`warn_of_unused`](Properties::warn_of_unused).
 #[derive(Debug, Clone, Default)]
@@ -40,7 +42,26 @@ pub fn read_values(file: Option<&Path>, flags: &[(String, String)]) -> Result<BT
     }
     let mut values = with_java_keys(values);
     values.extend(with_java_keys(flags.iter().cloned().collect()));
+    if !values.contains_key(JAAS_CONFIG)
+        && let [Some(mechanism), Some(user), Some(password)] =
+            ["sasl.mechanism", "sasl.username", "sasl.password"].map(|key| values.get(key))
+        && let Some(config) = jaas_config(mechanism, user.trim(), password)
+    {
+        values.retain(|key, _| key != "sasl.username" && key != "sasl.password");
+        values.insert(JAAS_CONFIG.to_owned(), config);
+    }
     Ok(values)
+}
+
+/// The value of [`JAAS_CONFIG`], if the mechanism uses a password.
+pub fn jaas_config(mechanism: &str, user: &str, password: &str) -> Option<String> {
+    let module = match mechanism.trim().to_ascii_uppercase().as_str() {
+        "PLAIN" => "plain.PlainLoginModule",
+        "SCRAM-SHA-256" | "SCRAM-SHA-512" => "scram.ScramLoginModule",
+        _ => return None,
+    };
+    let [user, password] = [user, password].map(|text| text.replace('\\', "\\\\").replace('"', "\\\""));
+    Some(format!("org.apache.kafka.common.security.{module} required username=\"{user}\" password=\"{password}\";"))
 }
 
 /// Renames the keys of librdkafka that Java spells differently, unless Java's key is there too.
@@ -243,6 +264,8 @@ mod tests {
             read_values(None, &flags).unwrap()
         };
         let values = read(&[("sasl.mechanisms", "PLAIN"), ("ssl.ca.location", "ca.crt")]);
+        let login = read(&[("sasl.mechanisms", "PLAIN"), ("sasl.username", "shop"), ("sasl.password", "a\"b")]);
+        assert!(login[JAAS_CONFIG].ends_with(r#"PlainLoginModule required username="shop" password="a\"b";"#));
         assert_eq!([&values["sasl.mechanism"], &values["ssl.truststore.location"]], ["PLAIN", "ca.crt"]);
         assert_eq!(
             read(&[("sasl.mechanisms", "PLAIN"), ("sasl.mechanism", "OAUTHBEARER")])["sasl.mechanism"],

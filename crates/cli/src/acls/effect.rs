@@ -5,18 +5,17 @@ use std::collections::BTreeSet;
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::Client;
+use raftsman_kafka_tools::acls::Authorization;
 use raftsman_metadata::{Acl, Permission};
 
-use crate::declarative::{Authorization, Subject, locks_out, read_identity};
+use crate::declarative::{Subject, locks_out, read_identity};
 
-/// Fails if one of the `new` entries is a DENY for a super user.
-pub async fn check_super_users(client: &Client, new: &BTreeSet<Acl>) -> Result<(), Failure> {
-    let Some(denial) = new.iter().find(|acl| acl.permission == Permission::Deny) else { return Ok(()) };
-    if !Authorization::read(client).await.is_super_user(&denial.principal) {
-        return Ok(());
-    }
-    let principal = printable(&denial.principal);
-    Err(Failure::Message(format!("{principal} is in super.users, and no DENY applies to it. Nothing was created")))
+/// Fails if one of the entries would match nothing.
+pub fn check_new(acls: &BTreeSet<Acl>, authorization: &Authorization) -> Result<(), Failure> {
+    let super_users = authorization.known_super_users();
+    let ineffective = acls.iter().find_map(|acl| Some((Subject::Acl(acl.clone()), acl.why_ineffective(&super_users)?)));
+    ineffective
+        .map_or(Ok(()), |(subject, why)| Err(Failure::Usage(format!("the {subject} would have no effect: {why}"))))
 }
 
 /// Fails if the caller could not undo the change.
@@ -50,7 +49,7 @@ fn remaining_effect(
 ) -> Option<String> {
     revoked.iter().find_map(|named| {
         let (principal, is_grant) = (printable(&named.principal), named.permission == Permission::Allow);
-        if is_grant && authorization.is_super_user(&named.principal) {
+        if is_grant && named.is_of_one_of(&authorization.known_super_users()) {
             return Some(format!("{principal} would keep its access, because it is in super.users"));
         } else if is_grant && remaining.iter().any(|it| it.permission == Permission::Deny && it.subsumes(named)) {
             return None;
@@ -89,7 +88,7 @@ mod tests {
         let open = Authorization { allows_everyone: Some(true), ..Authorization::default() };
         assert!(effect(&[], &open).unwrap().contains("open it to everybody"));
         assert_eq!(effect(&[reader], &open), None);
-        let with_super_user = Authorization { super_users: vec!["User:shop".to_owned()], ..Authorization::default() };
+        let with_super_user = Authorization { super_users: Some(["shop".into()].into()), ..Authorization::default() };
         assert!(effect(&[], &with_super_user).unwrap().contains("super.users"));
     }
 }

@@ -12,7 +12,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::block_on;
 use raftsman_cli_support::output::{complain, count, say};
 use raftsman_client::{Client, DeleteAclsFilter};
-use raftsman_kafka_tools::acls::known_acl;
+use raftsman_kafka_tools::acls::{Authorization, known_acl};
 use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, Resource, ResourceType};
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
@@ -170,12 +170,6 @@ impl Grant {
         if acls.is_empty() { Err("add --topic, --group, --transactional-id or --cluster".to_owned()) } else { Ok(acls) }
     }
 
-    fn effective_acls(&self) -> Result<BTreeSet<Acl>, String> {
-        let acls = self.acls()?;
-        let ineffective = acls.iter().find_map(|acl| Some((Subject::Acl(acl.clone()), acl.why_ineffective()?)));
-        ineffective.map_or(Ok(acls), |(subject, why)| Err(format!("the {subject} would have no effect: {why}")))
-    }
-
     fn operations_on(&self, resource: Resource<'_>) -> Result<Vec<Operation>, String> {
         let kind = resource.resource_type();
         if let Some(other) = self.operation.iter().find(|it| **it != Operation::All && !kind.operations().contains(it))
@@ -206,8 +200,9 @@ impl Revocation {
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
     let target = cluster.resolve()?;
     let named = match action {
-        Action::Create { grant, .. } => grant.effective_acls().map_err(Failure::Usage)?,
-        Action::Delete(Revocation { grant, all: false, .. }) => grant.acls().map_err(Failure::Usage)?,
+        Action::Create { grant, .. } | Action::Delete(Revocation { grant, all: false, .. }) => {
+            grant.acls().map_err(Failure::Usage)?
+        }
         Action::List { .. } | Action::Delete(_) => BTreeSet::new(),
     };
     block_on(async {
@@ -218,6 +213,9 @@ pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode
                 (Operation::Describe, list(client, principal.as_deref(), topic.as_deref(), *format).await)
             }
             Action::Create { grant, allow_lockout, yes } => {
+                let authorization =
+                    if grant.deny { Authorization::read(client).await } else { Authorization::default() };
+                effect::check_new(&named, &authorization)?;
                 if grant.deny {
                     check_denials(client, &named, *allow_lockout).await?;
                     confirm(*yes, &format!("Deny this to {} on {servers}", printable(&grant.principal)))?;
@@ -278,7 +276,6 @@ fn report(verb: &str, acls: &BTreeSet<Acl>, format: Format) {
 }
 
 async fn check_denials(client: &Client, named: &BTreeSet<Acl>, allows_lockout: bool) -> Result<(), Failure> {
-    effect::check_super_users(client, named).await?;
     if allows_lockout || named.iter().all(|acl| acl.resource_type != ResourceType::Cluster) {
         return Ok(());
     }
@@ -356,7 +353,10 @@ mod tests {
             ("a -o Write -t *.secret --deny", "would have no effect"),
             ("a -o Read", "add --topic"),
         ] {
-            let acls = Line::parse_from(format!("acls {line}").split(' ')).grant.effective_acls();
+            let acls = Line::parse_from(format!("acls {line}").split(' ')).grant.acls();
+            let check =
+                |acls| effect::check_new(&acls, &Authorization::default()).map(|()| acls).map_err(|it| it.to_string());
+            let acls = acls.and_then(check);
             let text =
                 acls.map_or_else(|why| why, |acls| acls.into_iter().map(|it| Subject::Acl(it).to_string()).collect());
             assert!(expected.split('|').all(|part| text.contains(part)), "{line}: {text}");

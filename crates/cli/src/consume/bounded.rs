@@ -12,6 +12,7 @@ use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::latest::Latest;
 use super::printer::Printer;
+use crate::topics::lookup::is_compacted;
 
 /// How often a read goes on to a newer end before it gives up on overtaking the producers.
 const MAX_ROUNDS: usize = 10;
@@ -22,7 +23,8 @@ pub struct BoundedRead<'a, 'p> {
     printer: &'a mut Printer<'p>,
     options: ScanOptions,
     /// Whether the range ends with the log, and compaction may remove records in favour of newer ones beyond it.
-    reads_on: bool,
+    /// `None` until it matters.
+    reads_on: Option<bool>,
     transaction_wait: Duration,
     /// What is missing from the output, and why.
     pub omissions: Vec<String>,
@@ -38,7 +40,8 @@ struct Scanned {
 }
 
 impl<'a, 'p> BoundedRead<'a, 'p> {
-    pub fn new(printer: &'a mut Printer<'p>, options: ScanOptions, reads_on: bool) -> Self {
+    pub fn new(printer: &'a mut Printer<'p>, options: ScanOptions) -> Self {
+        let reads_on = printer.arguments.until.map(|_| false);
         BoundedRead { printer, options, reads_on, transaction_wait: Duration::ZERO, omissions: Vec::new() }
     }
 
@@ -53,7 +56,7 @@ impl<'a, 'p> BoundedRead<'a, 'p> {
         self.read_through(at, range.start..end).await?;
         let unprinted = self.printer.latest.as_ref().map_or(0, Latest::unprinted);
         // After reading on, such a key has been deleted.
-        if unprinted > 0 && !self.reads_on && !self.printer.is_done() {
+        if unprinted > 0 && self.printer.arguments.until.is_some() && !self.printer.is_done() {
             self.omissions.push(format!("the values of {} in {at} were removed meanwhile", count(unprinted, "key")));
         }
         Ok(())
@@ -63,7 +66,8 @@ impl<'a, 'p> BoundedRead<'a, 'p> {
     async fn read_through(&mut self, at: &TopicPartition, range: Range<i64>) -> Result<i64, Failure> {
         let mut scanned = self.scan(at, range.clone(), range.end).await?;
         for round in 0.. {
-            if !self.reads_on || !scanned.has_gaps || scanned.position >= scanned.log_end || self.printer.is_done() {
+            let is_whole = !scanned.has_gaps || scanned.position >= scanned.log_end;
+            if is_whole || self.printer.is_done() || !self.reads_on(at).await {
                 break;
             } else if round == MAX_ROUNDS {
                 self.omissions.push(format!(
@@ -74,6 +78,13 @@ impl<'a, 'p> BoundedRead<'a, 'p> {
             scanned = self.scan(at, scanned.position..scanned.log_end, i64::MAX).await?;
         }
         Ok(scanned.position)
+    }
+
+    async fn reads_on(&mut self, at: &TopicPartition) -> bool {
+        if self.reads_on.is_none() {
+            self.reads_on = Some(is_compacted(self.printer.client, &at.topic).await != Some(false));
+        }
+        self.reads_on == Some(true)
     }
 
     /// Prints at least the range, and nothing from `limit` on.

@@ -23,7 +23,7 @@ use raftsman_types::ErrorCode;
 use crate::client_arguments::ClientArguments;
 use crate::denial::explained;
 use crate::position::{is_reversed, now_ms, plan, position};
-use crate::topics::lookup::{LogRanges, check_not_recreated, find_partitions, find_topic, is_compacted};
+use crate::topics::lookup::{LogRanges, check_not_recreated, find_partitions, find_topic};
 use bounded::BoundedRead;
 use printer::Printer;
 
@@ -148,8 +148,7 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
     }
     let ends = offsets_at(client, arguments.until.unwrap_or(ResetTo::Current), &ranges, scan_options).await?;
     printer.offsets_left = starts.values().zip(ends.values()).map(|(from, end)| (end - from).max(0)).sum();
-    let reads_on = arguments.until.is_none() && is_compacted(client, &arguments.topic).await != Some(false);
-    let mut bounded = BoundedRead::new(printer, scan_options, reads_on);
+    let mut bounded = BoundedRead::new(printer, scan_options);
     for ((at, from), end) in starts.into_iter().zip(ends.into_values()) {
         bounded.read(&at, from..end).await?;
     }

@@ -55,9 +55,7 @@ pub fn locks_out(present: &BTreeSet<Acl>, created: &BTreeSet<Acl>, deleted: &BTr
     let changes = creations.chain(deleted.iter().map(|acl| change(acl, Action::DeleteAcl))).collect();
     let mut plan = Plan { changes, ..Plan::default() };
     check(&mut plan, &State { acls: Some(present.clone()), ..State::default() }, caller);
-    let after = present.union(created).filter(|acl| is_of_cluster(acl) && !deleted.contains(*acl));
-    let after = ClusterAcls { acls: after.collect(), allows_everyone: false };
-    let has_administrator = after.acls.iter().any(|acl| after.permits(&acl.principal, &acl.host, Operation::Alter));
+    let has_administrator = Acl::has_administrator(present.union(created).filter(|acl| !deleted.contains(*acl)));
     plan.lockout.is_some() || !(plan.warnings.is_empty() || has_administrator)
 }
 

@@ -99,7 +99,7 @@ pub fn plan(spec: &Spec, state: &State, prunes: bool) -> Plan {
     }
     match (&spec.acls, &state.acls) {
         (Some(wanted), Some(present)) => {
-            plan.add_acls(wanted, present, state.allows_everyone);
+            plan.add_acls(wanted, present, state);
             plan.remove_acls(spec, present.difference(wanted), prunes);
         }
         (Some(wanted), None) => {
@@ -226,11 +226,11 @@ impl Plan {
         }
     }
 
-    fn add_acls(&mut self, wanted: &BTreeSet<Acl>, present: &BTreeSet<Acl>, allows_everyone: Option<bool>) {
+    fn add_acls(&mut self, wanted: &BTreeSet<Acl>, present: &BTreeSet<Acl>, state: &State) {
         let protected = Protected::by(present);
         for acl in wanted {
             let subject = Subject::Acl(acl.clone());
-            match acl.why_ineffective() {
+            match acl.why_ineffective(&state.super_users) {
                 Some(why) if acl.permission == Permission::Deny && !present.contains(acl) => {
                     self.reject(&subject, "name", format!("it has no effect: {why}"));
                 }
@@ -238,7 +238,7 @@ impl Plan {
                 why => self.warnings.extend(why.map(|why| format!("{subject} has no effect: {why}"))),
             }
             if !present.contains(acl) {
-                let risk = risk::of_new_acl(acl, &protected, allows_everyone);
+                let risk = risk::of_new_acl(acl, &protected, state.allows_everyone);
                 self.changes.push(Change { subject, action: Action::CreateAcl, risk });
             }
         }

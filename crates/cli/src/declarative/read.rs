@@ -6,13 +6,12 @@ use std::time::Duration;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::visibility::may_describe_any_topic;
 use raftsman_client::{Client, ClientError, DeleteAclsFilter, Lane, ResourceKind, link_status};
-use raftsman_kafka_tools::acls::known_acl;
+use raftsman_kafka_tools::acls::{Authorization, known_acl};
 use raftsman_metadata::AclFilter;
 use raftsman_protocol::EncodeError;
 use raftsman_types::{ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
-use super::identity::Authorization;
 use super::risk;
 use super::spec::{Settings, Spec, Topic, is_internal};
 use super::state::{Config, State, TopicState};
@@ -95,7 +94,9 @@ impl<'a> Reader<'a> {
         if let Some(acls) = spec.acls.as_ref().filter(|acls| prunes || !acls.is_empty()) {
             reader.read_acls().await?;
             if reader.state.acls.as_ref().is_some_and(|present| !acls.is_subset(present)) {
-                reader.state.allows_everyone = Authorization::read(client).await.allows_everyone;
+                let authorization = Authorization::read(client).await;
+                reader.state.allows_everyone = authorization.allows_everyone;
+                reader.state.super_users = authorization.known_super_users();
             }
         }
         if spec.quotas.as_ref().is_some_and(|quotas| prunes || !quotas.is_empty()) {

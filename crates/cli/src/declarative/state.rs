@@ -1,6 +1,7 @@
 //! What a cluster has.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use raftsman_client::{ConfigEntry, ConfigSource, QuotaEntity};
 use raftsman_metadata::Acl;
@@ -20,6 +21,8 @@ pub struct State {
     pub acls: Option<BTreeSet<Acl>>,
     /// `allow.everyone.if.no.acl.found`, if it is known.
     pub allows_everyone: Option<bool>,
+    /// The known `super.users`, without `User:`.
+    pub super_users: BTreeSet<Arc<str>>,
     pub quotas: BTreeMap<QuotaEntity, Config>,
     /// The cluster's own spelling of each entity in `quotas`. Kafka stores an IP address as it was written.
     pub quota_spellings: BTreeMap<QuotaEntity, QuotaEntity>,

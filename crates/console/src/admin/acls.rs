@@ -7,7 +7,7 @@ use axum::extract::State;
 use raftsman_client::{AclCreation, DeleteAclsFilter};
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
-use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
+use raftsman_metadata::{Acl, AclFilter, Operation, PatternType, Permission, Resource, ResourceType};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -126,15 +126,19 @@ pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query
     Ok(Json(view))
 }
 
-pub(crate) async fn create(user: ConsoleUser, body: Body) -> HandlerResult {
+pub(crate) async fn create(State(console): State<Shared>, user: ConsoleUser, body: Body) -> HandlerResult {
     let acls = acls_of(parse(body).await?)?;
-    if let Some(why) = acls.iter().find_map(Acl::why_ineffective) {
+    let super_users = console.authorizer.settings().map(|it| it.super_users.clone()).unwrap_or_default();
+    if let Some(why) = acls.iter().find_map(|acl| acl.why_ineffective(&super_users)) {
+        // Only an administrator may learn who is a super user.
+        console.authorize(&user.caller, Operation::Alter, Resource::Cluster)?;
         return Err(Failure::bad_request(format!("the rule would match no client: {why}")));
     }
+    keep_an_administrator(&console, &user, &acls, &[])?;
     outcome(user.client.create_acls(acls.into_iter().map(creation).collect()).await)
 }
 
-pub(crate) async fn delete(user: ConsoleUser, body: Body) -> HandlerResult {
+pub(crate) async fn delete(State(console): State<Shared>, user: ConsoleUser, body: Body) -> HandlerResult {
     let exactly = |acl: Acl| DeleteAclsFilter {
         resource_type_filter: acl.resource_type.code(),
         resource_name_filter: Some(acl.name.into()),
@@ -144,11 +148,35 @@ pub(crate) async fn delete(user: ConsoleUser, body: Body) -> HandlerResult {
         operation: acl.operation.code(),
         permission_type: acl.permission.code(),
     };
-    let filters = acls_of(parse(body).await?)?.into_iter().map(exactly).collect();
+    let acls = acls_of(parse(body).await?)?;
+    keep_an_administrator(&console, &user, &[], &acls)?;
+    let filters = acls.into_iter().map(exactly).collect();
     match user.client.delete_acls(filters).await {
         Ok(0) => Err(Failure::not_found("there is no such ACL; it may have been deleted")),
         deleted => outcome(deleted.map(drop)),
     }
+}
+
+/// Rejects a change after which neither the user nor any ACL's principal could undo it.
+fn keep_an_administrator(
+    console: &Shared,
+    user: &ConsoleUser,
+    created: &[Acl],
+    deleted: &[Acl],
+) -> Result<(), Failure> {
+    let image = console.metadata.load();
+    let before = || image.acls.iter().map(|(_, acl)| &**acl);
+    let after = before().filter(|acl| !deleted.contains(acl)).chain(created);
+    if !console.authorizer.restricts(&image, &user.caller)
+        || Acl::has_administrator(after)
+        || !Acl::has_administrator(before())
+    {
+        return Ok(());
+    }
+    console.authorize(&user.caller, Operation::Alter, Resource::Cluster)?;
+    Err(Failure::bad_request(
+        "this takes Alter on the cluster from the last administrator: grant it to somebody else first",
+    ))
 }
 
 #[cfg(test)]

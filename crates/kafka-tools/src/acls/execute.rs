@@ -3,17 +3,18 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, say};
-use raftsman_client::Client;
-use raftsman_metadata::Permission;
+use raftsman_client::{Client, DeleteAclsFilter};
+use raftsman_metadata::{Acl, Permission, ResourceType};
 use raftsman_settings::node;
 use raftsman_types::{ErrorCode, listed};
 use tokio::time::timeout;
 
+use super::authorization::Authorization;
 use super::terms::{ByPattern, Entry, Pattern, creation, filter, halves, known_acl};
 
 /// Creates all ACLs with one request, so that they take effect together.
 pub(super) async fn add(client: &Client, wanted: &ByPattern) -> Result<(), Failure> {
-    check_effects(wanted)?;
+    check_effects(client, wanted).await?;
     let mut creations = Vec::new();
     for (pattern, entries) in wanted {
         let existing = match describe(client, [Some(pattern)]).await {
@@ -59,10 +60,15 @@ async fn warn_of_brokers_without_groups(client: &Client) {
 }
 
 /// Kafka accepts ACLs that match nothing. Such an ALLOW opens nothing, but such a DENY leaves open what it names.
-fn check_effects(wanted: &ByPattern) -> Result<(), Failure> {
-    let all = wanted.iter().flat_map(|(pattern, entries)| entries.iter().map(move |entry| creation(pattern, entry)));
-    for acl in all.filter_map(|acl| known_acl(&acl)) {
-        match (acl.why_ineffective(), acl.permission) {
+async fn check_effects(client: &Client, wanted: &ByPattern) -> Result<(), Failure> {
+    let acls = Vec::from_iter(acls_in(wanted));
+    // A denied read of the settings would be in the audit log, so it is tried only where it matters.
+    let super_users = match acls.iter().any(|acl| acl.permission == Permission::Deny) {
+        true => Authorization::read(client).await.known_super_users(),
+        false => BTreeSet::new(),
+    };
+    for acl in acls {
+        match (acl.why_ineffective(&super_users), acl.permission) {
             (None, _) => {}
             (Some(why), Permission::Allow) => complain!("Warning: {acl} has no effect: {why}"),
             (Some(why), Permission::Deny) => {
@@ -71,6 +77,36 @@ fn check_effects(wanted: &ByPattern) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+fn acls_in(grouped: &ByPattern) -> impl Iterator<Item = Acl> {
+    let all = grouped.iter().flat_map(|(pattern, entries)| entries.iter().map(move |entry| creation(pattern, entry)));
+    all.filter_map(|acl| known_acl(&acl))
+}
+
+/// Fails if nobody could change ACLs once those that match the filters are gone.
+async fn keep_an_administrator(client: &Client, filters: &[DeleteAclsFilter]) -> Result<(), Failure> {
+    let of_cluster =
+        Vec::from_iter(filters.iter().filter(|it| it.resource_type_filter == ResourceType::Cluster.code()));
+    if of_cluster.is_empty() {
+        return Ok(());
+    }
+    let mut deleted = Vec::new();
+    for filter in of_cluster {
+        deleted.extend(client.describe_acls(filter.clone()).await?.iter().filter_map(known_acl));
+    }
+    let before = Vec::from_iter(acls_in(&describe(client, [None]).await?));
+    let after = before.iter().filter(|acl| !deleted.contains(acl));
+    if Acl::has_administrator(after)
+        || !Acl::has_administrator(before.iter())
+        || Authorization::read(client).await.may_have_super_user()
+    {
+        return Ok(());
+    }
+    let remedy = "`raftsman acls delete --allow-lockout` does it anyway";
+    Err(Failure::Message(format!(
+        "this takes Alter on the cluster from the last administrator, so no ACL was removed; {remedy}"
+    )))
 }
 
 pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool) -> Result<(), Failure> {
@@ -85,6 +121,7 @@ pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool)
             filters.extend(entries.is_empty().then(|| filter(Some(pattern), None)));
         }
     }
+    keep_an_administrator(client, &filters).await?;
     if !filters.is_empty() && client.delete_acls(filters).await? == 0 {
         complain!(
             "No ACL matched, so none was removed. Operation, host and pattern type must be those that --list shows."

@@ -1,12 +1,14 @@
 //! `raftsman kafka-acls`: adds, removes and lists ACLs, with Kafka's flags and output.
 
 mod arguments;
+mod authorization;
 mod execute;
 mod terms;
 
 use std::process::ExitCode;
 
 pub use arguments::AclsArguments;
+pub use authorization::Authorization;
 pub use terms::known_acl;
 
 use self::arguments::Action;

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 pub use arguments::ShareConsumerArguments;
 
 use crate::console_consumer::{Formatter, write_out};
+use raftsman_cli_support::delivery::wait_for_delivery;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{
     ClientProperties, block_on, check_served, connect_within, partitions_of, report_unreachable, report_unserved,
@@ -85,24 +86,38 @@ async fn print_records(
         };
         warn(&consumer.settled());
         // Records that are not printed are released when this member leaves.
-        for record in records.iter().take(usize::try_from(most - *count).unwrap_or(usize::MAX)) {
-            tokio::select! {
-                biased;
-                prepared = formatter.prepare(&record.record) => prepared?,
-                _ = &mut interrupted => return Ok(()),
+        let mut printed = Vec::new();
+        let printing = async {
+            for record in records.iter().take(usize::try_from(most - *count).unwrap_or(usize::MAX)) {
+                formatter.prepare(&record.record).await?;
+                let acknowledgement = match formatter.format(&record.record, Some(record.deliveries)) {
+                    Ok(line) => write_out(&line).map(|()| arguments.acknowledgement())?,
+                    Err(failure) if arguments.reject_message_on_error => {
+                        complain!("WARN {failure}; rejecting it");
+                        Acknowledgement::Reject
+                    }
+                    Err(failure) => return Err(failure),
+                };
+                printed.push((record, acknowledgement));
             }
-            let acknowledgement = match formatter.format(&record.record, Some(record.deliveries)) {
-                Ok(line) => write_out(&line).map(|()| arguments.acknowledgement())?,
-                Err(failure) if arguments.reject_message_on_error => {
-                    complain!("WARN {failure}; rejecting it");
-                    Acknowledgement::Reject
-                }
-                Err(failure) => return Err(failure),
-            };
-            consumer.acknowledge(record, acknowledgement);
-            *count += 1;
+            Ok::<(), Failure>(())
+        };
+        let outcome = tokio::select! {
+            biased;
+            outcome = printing => Some(outcome),
+            _ = &mut interrupted => None,
+        };
+        if !printed.is_empty() {
+            // A reader that exits after a single record has still got all that was asked for.
+            if most > 1 {
+                wait_for_delivery().await?;
+            }
+            *count += printed.len() as u64;
             last_record = Instant::now();
+            printed.into_iter().for_each(|(record, acknowledgement)| consumer.acknowledge(record, acknowledgement));
         }
+        let Some(outcome) = outcome else { return Ok(()) };
+        outcome?;
         let is_over = arguments.timeout_ms.is_some_and(|ms| last_record.elapsed() >= Duration::from_millis(ms));
         if *count == 0 && !has_explained && (is_over || last_record.elapsed() >= silence::WAIT_TIMEOUT) {
             has_explained = true;

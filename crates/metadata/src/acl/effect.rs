@@ -1,22 +1,45 @@
 //! What an ACL can match, for the tools that create and delete ACLs.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use raftsman_types::validate_topic_name;
 
 use super::entry::{Acl, GROUP, Hosts, USER, WILDCARD};
-use super::permissions::{Operation, PatternType, Resource, ResourceType};
+use super::permissions::{Operation, PatternType, Permission, Resource, ResourceType};
 
 impl Acl {
     /// Why the ACL does not match what it seems to name. Brokers accept such an ACL, as Kafka's do.
-    pub fn why_ineffective(&self) -> Option<&'static str> {
+    /// `super_users` are the known ones, without `User:`.
+    pub fn why_ineffective(&self, super_users: &BTreeSet<Arc<str>>) -> Option<&'static str> {
         self.why_no_principal().or_else(|| self.why_no_resource()).or_else(|| {
             if !Acl::is_valid_host(&self.host) {
                 Some("a host must be an IP address, a network such as 10.0.0.0/8, or *")
             } else if self.operation != Operation::All && !self.resource_type.operations().contains(&self.operation) {
                 Some("this type of resource has no such operation")
+            } else if self.permission == Permission::Deny && self.is_of_one_of(super_users) {
+                Some("the user is in super.users, and no DENY applies to a super user")
             } else {
                 None
             }
         })
+    }
+
+    /// Whether the principal is one of these users, whose names lack `User:`.
+    pub fn is_of_one_of(&self, users: &BTreeSet<Arc<str>>) -> bool {
+        self.principal.strip_prefix(USER).is_some_and(|name| users.contains(name))
+    }
+
+    /// Whether one of the ACLs lets somebody change ACLs, and is not overruled by another.
+    pub fn has_administrator<'a>(acls: impl Iterator<Item = &'a Acl>) -> bool {
+        let is_of_cluster =
+            |acl: &Acl| acl.resource_type == ResourceType::Cluster && acl.covers(Resource::Cluster.name());
+        let (allows, denials): (Vec<&Acl>, Vec<&Acl>) = acls
+            .filter(|acl| is_of_cluster(acl) && acl.includes(Operation::Alter))
+            .partition(|acl| acl.permission == Permission::Allow);
+        let is_overruled =
+            |allow: &Acl| denials.iter().any(|it| it.is_of_same_subject(allow) && it.covers_hosts_of(allow));
+        allows.into_iter().any(|allow| !is_overruled(allow))
     }
 
     fn why_no_principal(&self) -> Option<&'static str> {
@@ -109,6 +132,10 @@ impl Acl {
 mod tests {
     use super::*;
 
+    fn super_users() -> BTreeSet<Arc<str>> {
+        ["admin".into()].into()
+    }
+
     fn acl(principal: &str, operation: Operation, name: &str, host: &str) -> Acl {
         let prefix = name.strip_suffix("...");
         Acl {
@@ -121,7 +148,7 @@ mod tests {
 
     #[test]
     fn entries_that_match_nothing_are_found() {
-        let of_principal = |principal| acl(principal, Operation::Read, "t", "*").why_ineffective();
+        let of_principal = |principal| acl(principal, Operation::Read, "t", "*").why_ineffective(&super_users());
         for principal in ["User:*", "User:a b", "User:CN=*.example.com,O=a\\, b", "Group:a, b", "User:a@b.c"] {
             assert_eq!(of_principal(principal), None, "{principal}");
         }
@@ -147,18 +174,32 @@ mod tests {
             ("a b", false),
             ("a,b", false),
         ] {
-            assert_eq!(acl("User:a", Operation::Read, name, "*").why_ineffective().is_none(), is_effective, "{name}");
+            assert_eq!(
+                acl("User:a", Operation::Read, name, "*").why_ineffective(&super_users()).is_none(),
+                is_effective,
+                "{name}"
+            );
         }
         let cluster = Acl::allow("a", Operation::Alter, Resource::Cluster);
-        assert_eq!(cluster.why_ineffective(), None);
+        assert_eq!(cluster.why_ineffective(&super_users()), None);
         for ineffective in [
             Acl { name: "production".into(), ..cluster.clone() },
             Acl { host: "db.example.com".into(), ..cluster },
             Acl::deny("a", Operation::Write, Resource::Group("g")),
+            Acl::deny("admin", Operation::Read, Resource::Group("g")),
             Acl::deny("a", Operation::Read, Resource::Group("*-audit")),
         ] {
-            assert!(ineffective.why_ineffective().is_some(), "{ineffective}");
+            assert!(ineffective.why_ineffective(&super_users()).is_some(), "{ineffective}");
         }
+    }
+
+    #[test]
+    fn an_administrator_has_alter_on_the_cluster_and_no_denial() {
+        let allow = Acl::allow("a", Operation::All, Resource::Cluster);
+        let deny = |user| Acl::deny(user, Operation::Alter, Resource::Cluster);
+        assert!(Acl::has_administrator([&allow, &deny("b")].into_iter()));
+        assert!(!Acl::has_administrator([&allow, &deny("*")].into_iter()));
+        assert!(!Acl::has_administrator([&Acl { operation: Operation::Describe, ..allow }].into_iter()));
     }
 
     #[test]
