@@ -233,7 +233,7 @@ fn a_copy_gets_the_id_of_its_subject_or_stops(source: &TemporaryCluster, target:
 }
 
 #[test]
-fn a_pipe_warns_of_retention_and_does_not_depend_on_pauses() {
+fn a_pipe_respects_retention_and_does_not_depend_on_pauses() {
     let cluster = start("--topic week:1 --topic keyed:5 --topic copy:5");
     let old = r#"echo '{"value": "a", "timestamp_ms": 1000}' | raftsman produce week --records 2>&1"#;
     let paused = "seq 30 | sed 's/$/:v/' | raftsman produce keyed --key-separator : --partitioner crc32
@@ -246,7 +246,7 @@ fn a_pipe_warns_of_retention_and_does_not_depend_on_pauses() {
     check(
         &cluster,
         &[
-            (old, 0, "the retention of week is"),
+            (old, 1, "the retention of week is"),
             (paused, 0, ""),
             (streamed, 0, "Keys are hashed with crc32"),
             (r"printf 'a:1\nb\n' | raftsman produce week --key-separator :", 1, "Produced 1 record"),

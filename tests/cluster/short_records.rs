@@ -39,7 +39,8 @@ fn files_and_copies_arrive_whole_or_not_at_all() {
         raftsman produce orders a.json b.json"#;
     let copy = r#"raftsman consume orders --json | raftsman produce copy --records
         for topic in orders copy; do raftsman consume $topic --raw --json | cut -d, -f2- > $topic; done; cmp orders copy"#;
-    let streamed = "{ echo first; raftsman consume copy --from 2 --follow -n 1 --values >&2; } | raftsman produce copy";
+    let streamed =
+        "{ echo first; raftsman consume copy --from 2 --follow -n 1 --values >&2; } | raftsman produce copy --raw";
     let binary_key = r#"echo '{"key": "AAAABw==", "key_encoding": "base64", "value": 1}' | raftsman produce ids --records
         echo X | raftsman produce ids -k 7 --null-marker X"#;
     // crc32 happens to put the first key where it was placed by hand.

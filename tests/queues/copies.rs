@@ -86,7 +86,7 @@ fn a_queue_keeps_its_dead_letters_after_a_drill_and_its_settings_after_a_promoti
     old.run("kafka-configs --alter --group unrelated --add-config share.delivery.count.limit=20");
     new.follow(&old, "--topics jobs");
     new.wait_for_output("link describe east", "dead-letter topic is not copied");
-    new.follow(&old, "");
+    new.follow(&old, "--replace");
     new.wait_for_output("queues list", "jobs jobs 0 0 1 dlq.jobs");
     old.run("kafka-configs --alter --group unstarted --add-config share.delivery.count.limit=2");
     new.wait_for_output("kafka-configs --describe --group unstarted", "limit=2");
