@@ -105,7 +105,13 @@ fn other_registries_and_other_servers_get_clear_responses() {
         ("show :.c:s --id 1", &[(404, NO_SCHEMA)], 1, "40403", "subject=%3A.c%3As"),
         (check, &[(200, "{}")], 2, "lacks is_compatible", "/subjects/s/versions?"),
         (check, &[(404, ""), (200, r#"{"is_compatible":false}"#)], 1, "latest only", "/versions/latest?"),
-        (looping, &[(200, LOOP), (200, r#"{"id":9}"#)], 0, "with id 9", "/%3A.c%3As/versions?normalize=true"),
+        (
+            looping,
+            &[(200, LOOP), (404, NO_SCHEMA), (200, r#"{"id":9}"#)],
+            0,
+            "with id 9",
+            "/%3A.c%3As/versions?normalize=true",
+        ),
     ] {
         let (url, requests) = serve(responses);
         run(directory.path(), &format!("{words} --registry {url}"), code, expected);

@@ -8,9 +8,9 @@ use crate::cluster::short_records::{check, run, start};
 fn produce_writes_nothing_that_it_knows_to_be_wrong() {
     let cluster = start("--topic plain:1");
     let old = r#"echo '{"value": 1, "timestamp_ms": 1700000000000}' | raftsman produce plain --records"#;
-    let key_schema = |doc: &str| {
+    let key_schema = |more: &str| {
         format!(
-            r#"echo '{{"type": "record", "name": "Key", "doc": "{doc}", "fields": [{{"name": "id", "type": "int"}}]}}' > key.avsc
+            r#"echo '{{"type": "record", "name": "Key", "fields": [{{"name": "id", "type": "int"}}{more}]}}' > key.avsc
             raftsman schemas register key.avsc --subject customers-key"#
         )
     };
@@ -34,11 +34,11 @@ fn produce_writes_nothing_that_it_knows_to_be_wrong() {
                 "Compaction deletes all records of plain without",
             ),
             ("raftsman topics create customers -p 5 -c cleanup.policy=compact; raftsman topics create orders", 0, ""),
-            (&key_schema("first"), 0, ""),
+            (&key_schema(""), 0, ""),
             (r#"for id in 7 8; do echo old | raftsman produce customers -k "{\"id\": $id}"; done"#, 0, ""),
-            (&key_schema("second"), 0, ""),
+            (&key_schema(r#", {"name": "region", "type": "string", "default": "eu"}"#), 0, ""),
             (r#"raftsman produce customers -k '{"id":7}' --tombstone"#, 0, ""),
-            (r#"echo new | raftsman produce customers -k '{"id": 8}'"#, 0, ""),
+            (r#"echo new | raftsman produce customers -k '{"region": "eu", "id": 8}'"#, 0, ""),
             ("echo [$(raftsman consume customers --latest --values)]", 0, "[new]"),
             (&proto(order), 0, ""),
             (r#"echo '{"id": "a"}' | raftsman produce orders"#, 0, ""),
@@ -90,6 +90,8 @@ fn acl_commands_are_judged_by_their_effect() {
         raftsman acls create ops --operation All --cluster --profile admin";
     let grants = "raftsman acls create shop --consumer -t orders -g shop; raftsman acls create shop --producer -t orders --host 127.0.0.1";
     let kafka_deny = "raftsman kafka-acls --profile admin --add --deny-principal User:a --topic '*.secret'";
+    let kafka_removal =
+        "raftsman kafka-acls --profile admin --remove --force --allow-principal User:shop --producer --topic orders";
     check(&cluster, &[(profiles, 0, "")]);
     wait_until("the user's permission", WAIT_TIMEOUT, || {
         run(&cluster, &as_user("ops", "raftsman acls list")).0 == Some(0)
@@ -102,6 +104,9 @@ fn acl_commands_are_judged_by_their_effect() {
             (&admin("raftsman acls create admin --deny -o Write -t orders"), 1, "super.users"),
             (&admin(grants), 0, ""),
             (&admin("raftsman acls delete shop --producer -t orders"), 1, "would keep its access"),
+            (&admin(kafka_removal), 1, "grants that access"),
+            (&admin("raftsman acls create shop --consumer -t other -g shop"), 0, ""),
+            (&admin("raftsman acls delete shop --consumer -t other -g shop"), 1, "also needed for topic orders"),
             (&admin("raftsman acls delete shop --producer -t orders --host 127.0.0.1"), 0, "Deleted"),
             (&as_user("ops", "raftsman acls delete ops --all"), 1, "--allow-lockout"),
             (&as_user("ops", "raftsman acls create ops --deny -o Alter --cluster"), 1, "--allow-lockout"),
@@ -114,6 +119,48 @@ fn acl_commands_are_judged_by_their_effect() {
             ),
             (&admin("raftsman kafka-acls --profile ops --remove --force --cluster"), 1, "last administrator"),
             (&admin("raftsman acls delete ops --all"), 0, "Deleted"),
+        ],
+    );
+}
+
+#[test]
+fn a_user_who_sees_only_a_part_gets_no_verdict_on_the_whole() {
+    let cluster = start("--secure");
+    let as_user =
+        |user: &str, script: &str| format!("unset KAFKA_BOOTSTRAP_SERVERS; export RAFTSMAN_PROFILE={user}; {script}");
+    let shop = |script: &str| as_user("shop", script);
+    let profiles = "raftsman profile create admin --command-config secure/admin.properties; echo secret > secret
+        raftsman profile create shop --command-config secure/admin.properties --user shop --password-file secret";
+    let prepare = r#"raftsman users create shop --password-file secret; raftsman queues create jobs; raftsman topics create events -c retention.ms=-1
+        echo '{"key": "a", "value": 1, "timestamp_ms": 1000}' | raftsman produce events --records
+        raftsman groups reset audit -t jobs --to start
+        raftsman acls create shop -o All -t jobs,dlq.jobs -g jobs --prefixed; raftsman acls create shop -o Describe --cluster
+        raftsman acls create shop -o Write,Delete -t events"#;
+    check(&cluster, &[(profiles, 0, ""), (&as_user("admin", prepare), 0, "")]);
+    wait_until("the last ACL", WAIT_TIMEOUT, || run(&cluster, &shop("raftsman topics describe events")).0 == Some(0));
+    check(
+        &cluster,
+        &[
+            (&shop("raftsman topics trim events --before -1d"), 1, "--operation Delete,Read --topic events"),
+            (&shop("raftsman produce events -k a --tombstone"), 0, "Produced 1 record"),
+            (&shop("raftsman queues delete jobs"), 1, "Describe on the group *"),
+            (&shop("raftsman groups list --check-stalls"), 1, "cannot be described: audit"),
+        ],
+    );
+}
+
+#[test]
+fn a_slow_reader_keeps_its_session_and_a_withheld_commit_is_reported() {
+    let cluster = start("--topic orders:1 --override group.min.session.timeout.ms=1000");
+    let consume =
+        "raftsman consume orders --group g --values -n 8 -X session.timeout.ms=4000 -X heartbeat.interval.ms=200";
+    check(
+        &cluster,
+        &[
+            ("seq 8 | raftsman produce orders", 0, ""),
+            (&format!("{consume} | head -1"), 0, "will get the last records again"),
+            (&format!("{consume} | while read line; do sleep 1; done"), 0, ""),
+            ("raftsman groups describe g --json", 0, r#""lag":0"#),
         ],
     );
 }
@@ -143,6 +190,11 @@ fn balance_keeps_the_throttles_of_the_operator() {
         run("balance --execute --throttle 50MB --max-disk-usage 100");
         wait_until("only the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
     }
+    // A killed command has throttled the moves that are still to be made.
+    run("kafka-configs --alter --topic orders --add-config follower.replication.throttled.replicas=[0:1,1:1,2:1,3:1]");
+    wait_until("the leftovers", WAIT_TIMEOUT, || throttles().len() == 3);
+    assert!(run("balance --drain 2 --execute --max-disk-usage 100").contains("earlier moves are removed"));
+    wait_until("no throttle", WAIT_TIMEOUT, || throttles().is_empty());
 }
 
 #[test]

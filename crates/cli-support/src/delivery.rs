@@ -1,7 +1,7 @@
 //! Finds out whether the program behind standard output has received what was written, before a consumer commits it.
 
 use std::io::stdout;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -13,27 +13,26 @@ use tokio::time::{Instant, sleep};
 
 use crate::failure::Failure;
 
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+const LOOK_EVERY: Duration = Duration::from_millis(1);
 /// A program such as `head` reads more than it uses, and exits right afterwards.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(200);
-/// How long the reader may take nothing. It is well below a group's session timeout.
-const STALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long the reader may take nothing.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Why records that were written to standard output are not committed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Undelivered {
-    /// It is unknown how much of its input the reader has used.
+    #[error("the program behind the pipe has exited, and may not have used them all")]
     ReaderExited,
+    #[error("the program behind the pipe has read nothing for {STALL_TIMEOUT:?}")]
     ReaderStalled,
+    #[error("the group has changed meanwhile")]
+    GroupChanged,
 }
 
 impl From<Undelivered> for Failure {
     fn from(why: Undelivered) -> Failure {
-        match why {
-            Undelivered::ReaderExited => Failure::OutputClosed,
-            Undelivered::ReaderStalled => Failure::Message(
-                "the program behind the pipe does not read the last records, so the group will get them again".into(),
-            ),
-        }
+        Failure::Message(format!("the group will get the last records again, because {why}"))
     }
 }
 
@@ -41,29 +40,30 @@ pub fn is_pipe() -> bool {
     fstat(stdout()).is_ok_and(|it| FileType::from_raw_mode(it.st_mode) == FileType::Fifo)
 }
 
-/// Fails if standard output is a pipe or socket that nobody reads any more.
-pub fn check_reader() -> Result<(), Undelivered> {
+/// Whether standard output is a pipe or socket that nobody reads any more.
+pub fn has_reader_exited() -> bool {
     let output = stdout();
     let mut watched = [PollFd::new(&output, PollFlags::OUT)];
-    let has_exited = poll(&mut watched, Some(&Timespec::default())).is_ok()
-        && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP);
-    if has_exited { Err(Undelivered::ReaderExited) } else { Ok(()) }
+    poll(&mut watched, Some(&Timespec::default())).is_ok()
+        && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)
 }
 
-/// Waits until the reader of a pipe has taken everything, and is still there. Other outputs need no wait.
-pub async fn wait_for_delivery() -> Result<(), Undelivered> {
-    if !is_pipe() {
-        return check_reader();
-    }
+/// Waits until the reader of a pipe has taken everything. Unless that is a single record, it must also still be there.
+/// Other outputs need no wait.
+pub async fn wait_for_delivery(is_single_record: bool) -> Result<(), Undelivered> {
+    let is_pipe = is_pipe();
     let (mut unread, mut progressed) = (u64::MAX, Instant::now());
     loop {
-        check_reader()?;
-        let now_unread = ioctl_fionread(stdout()).unwrap_or(0);
+        let has_exited = has_reader_exited();
+        let now_unread = if is_pipe { ioctl_fionread(stdout()).unwrap_or(0) } else { 0 };
         if now_unread < unread {
             (unread, progressed) = (now_unread, Instant::now());
         }
-        if unread == 0 && progressed.elapsed() >= EXIT_TIMEOUT {
+        let has_stayed = !has_exited && (!is_pipe || progressed.elapsed() >= EXIT_TIMEOUT);
+        if unread == 0 && (is_single_record || has_stayed) {
             return Ok(());
+        } else if has_exited {
+            return Err(Undelivered::ReaderExited);
         } else if progressed.elapsed() >= STALL_TIMEOUT {
             return Err(Undelivered::ReaderStalled);
         }
@@ -72,24 +72,37 @@ pub async fn wait_for_delivery() -> Result<(), Undelivered> {
 }
 
 /// Lets a group commit only what was delivered to standard output.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct OutputGuard {
+    is_single_record: bool,
     withheld: Mutex<Option<Undelivered>>,
 }
 
 impl OutputGuard {
-    /// Fails if the last commit was withheld.
+    pub fn new(is_single_record: bool) -> OutputGuard {
+        OutputGuard { is_single_record, withheld: Mutex::default() }
+    }
+
+    /// Fails if the last commit was not stored.
     pub fn outcome(&self) -> Result<(), Undelivered> {
-        self.withheld.lock().unwrap_or_else(PoisonError::into_inner).map_or(Ok(()), Err)
+        self.withheld().map_or(Ok(()), Err)
+    }
+
+    fn withheld(&self) -> MutexGuard<'_, Option<Undelivered>> {
+        self.withheld.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl CommitGuard for OutputGuard {
     fn admits_commit(&self) -> BoxFuture<'_, bool> {
         Box::pin(async {
-            let withheld = wait_for_delivery().await.err();
-            *self.withheld.lock().unwrap_or_else(PoisonError::into_inner) = withheld;
+            let withheld = wait_for_delivery(self.is_single_record).await.err();
+            *self.withheld() = withheld;
             withheld.is_none()
         })
+    }
+
+    fn note_commit(&self, is_stored: bool) {
+        *self.withheld() = (!is_stored).then_some(Undelivered::GroupChanged);
     }
 }

@@ -22,9 +22,29 @@ pub async fn all_topics(client: &Client) -> Result<Metadata, Failure> {
     Err(Failure::Message(format!("{why}, and this needs a view of all topics: Describe on the topic *")))
 }
 
-/// Only a wildcard ACL matches a random name.
 pub async fn may_describe_any_topic(client: &Client) -> Result<bool, Failure> {
-    let name = format!("{:x}", rand::random::<u128>());
-    let described = client.describe_topics(Some(&[&name])).await?;
+    may_describe_topics_with_prefix(client, "").await
+}
+
+pub async fn may_describe_topics_with_prefix(client: &Client, prefix: &str) -> Result<bool, Failure> {
+    let described = client.describe_topics(Some(&[&random_name(prefix)])).await?;
     Ok(described.topics.values().all(|topic| topic.error != ErrorCode::TopicAuthorizationFailed))
+}
+
+/// Fails if brokers may omit groups from their lists.
+pub async fn check_all_groups_visible(client: &Client) -> Result<(), Failure> {
+    match client.group_coordinator(&random_name("")).await {
+        Err(error) if error.code() == Some(ErrorCode::GroupAuthorizationFailed) => Err(Failure::Message(format!(
+            "this needs Describe on the group *: {}",
+            ErrorCode::GroupAuthorizationFailed
+        ))),
+        // Brokers authorize the request before they look for a coordinator.
+        Err(error) if error.code().is_none() => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Only a wildcard, or an ACL for the prefix, matches such a name.
+fn random_name(prefix: &str) -> String {
+    format!("{prefix}{:x}", rand::random::<u64>())
 }

@@ -6,7 +6,7 @@ use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::Client;
 use raftsman_kafka_tools::acls::Authorization;
-use raftsman_metadata::{Acl, Permission};
+use raftsman_metadata::{Acl, Operation, Permission, ResourceType};
 
 use crate::declarative::{Subject, locks_out, read_identity};
 
@@ -40,6 +40,28 @@ pub async fn check_revocation(
 ) -> Result<(), Failure> {
     let Some(why) = remaining_effect(revoked, remaining, &Authorization::read(client).await) else { return Ok(()) };
     Err(Failure::Message(format!("{why}. Nothing was deleted; --allow-remaining-access deletes the named ACLs anyway")))
+}
+
+/// Fails if deleting a role's last group or transactional ID would also end the principal's work on other topics.
+pub fn check_shared_parts(deleted: &BTreeSet<Acl>, remaining: &BTreeSet<Acl>) -> Result<(), Failure> {
+    for (shared, operation) in
+        [(ResourceType::Group, Operation::Read), (ResourceType::TransactionalId, Operation::Write)]
+    {
+        let Some(part) = deleted.iter().find(|it| it.resource_type == shared) else { continue };
+        let kept = |kind| {
+            let is_grant =
+                |it: &&Acl| it.permission == Permission::Allow && [operation, Operation::All].contains(&it.operation);
+            remaining.iter().filter(is_grant).find(|it| it.principal == part.principal && it.resource_type == kind)
+        };
+        if let (Some(topic), None) = (kept(ResourceType::Topic), kept(shared)) {
+            return Err(Failure::Message(format!(
+                "the {} is also needed for topic {}. Nothing was deleted; name all topics, or use --operation",
+                Subject::Acl(part.clone()),
+                printable(&topic.name)
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn remaining_effect(

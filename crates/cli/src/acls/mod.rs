@@ -315,6 +315,9 @@ async fn delete(
         effect::check_revocation(client, &revocation.access(if named.is_empty() { &acls } else { named }), &remaining)
             .await?;
     }
+    if revocation.grant.consumer || revocation.grant.producer {
+        effect::check_shared_parts(&acls, &remaining)?;
+    }
     if !revocation.allow_lockout && acls.iter().any(|acl| acl.resource_type == ResourceType::Cluster) {
         effect::check_lockout(client, &present, &BTreeSet::new(), &acls).await?;
     }

@@ -91,6 +91,14 @@ impl Throttles {
     }
 }
 
+/// The topics that throttle individual followers, as reassignments do, with those followers as `partition:broker`.
+pub async fn throttled_followers(client: &Client) -> Result<BTreeMap<String, Vec<String>>, Failure> {
+    let metadata = client.describe_topics(None).await?;
+    let settings = settings_of(client, &Vec::from_iter(metadata.topics.keys().map(|name| &**name))).await?;
+    let lists = settings.iter().map(|(topic, entries)| ((*topic).to_owned(), listed(Some(entries), FOLLOWERS)));
+    Ok(lists.filter(|(_, followers)| !followers.is_empty() && !is_for_all(followers)).collect())
+}
+
 /// The replicas in one of a topic's lists.
 fn listed(settings: Option<&Vec<ConfigEntry>>, name: &str) -> Vec<String> {
     let list = settings.into_iter().flatten().find(|entry| entry.name == name).and_then(|entry| entry.value.as_deref());

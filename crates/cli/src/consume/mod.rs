@@ -7,7 +7,7 @@ mod printer;
 use std::process::ExitCode;
 
 use clap::Args;
-use raftsman_cli_support::delivery::check_reader;
+use raftsman_cli_support::delivery::has_reader_exited;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ClientProperties, block_on, report_unreachable, report_unserved};
@@ -198,7 +198,9 @@ async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: b
     let mut signals = EndSignals::listen()?;
     let printing = async {
         while !printer.is_done() {
-            check_reader()?;
+            if has_reader_exited() {
+                return Err(Failure::OutputClosed);
+            }
             let records = with_statuses(source.poll(POLL).await?, checker.as_ref()).await?;
             let processed = printer.print(&records).await?;
             records[..processed].iter().for_each(|(record, _)| source.processed(record));
@@ -210,9 +212,7 @@ async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: b
         printed = printing => printed,
         _ = signals.received() => Ok(()),
     };
-    let closed = source.close().await;
-    printed?;
-    closed?;
+    source.close(printed).await?;
     Ok(signals.consumer_exit_code())
 }
 

@@ -91,6 +91,7 @@ impl Action {
     fn is_report(&self) -> bool {
         match self {
             Action::List(check) | Action::Describe { check, .. } => !check.check_stalls,
+            Action::Reset(arguments) => arguments.dry_run,
             action => matches!(action, Action::History { .. }),
         }
     }

@@ -255,12 +255,31 @@ pub async fn list(client: &Client, check: StallCheck, format: Format) -> Result<
     format.rows(&titles, &Vec::from_iter(listings.iter().map(row)));
     survey.conclude()?;
     check_all_listed(client).await?;
+    if check.check_stalls {
+        check_all_described(client, &listings, &survey.groups).await?;
+    }
     match survey.completeness {
         // The list of groups is complete without their lag.
         Err(failure) if !check.check_stalls => complain!("WARN {failure}"),
         completeness => completeness?,
     }
     Ok(())
+}
+
+/// A group that was deleted during the check does not count.
+async fn check_all_described(client: &Client, listings: &[GroupListing], groups: &[Group]) -> Result<(), Failure> {
+    let whole = groups.iter().filter(|group| !group.coverage.has_hidden_topics);
+    let whole = BTreeSet::from_iter(whole.map(|group| &group.described.group_id));
+    let mut unchecked = Vec::from_iter(listings.iter().map(|it| &it.group_id).filter(|name| !whole.contains(name)));
+    if !unchecked.is_empty() {
+        let existing = client.list_groups(&[], &[]).await?;
+        unchecked.retain(|name| existing.iter().any(|it| it.group_id == **name));
+    }
+    if unchecked.is_empty() {
+        return Ok(());
+    }
+    let names = printable(&listed(unchecked, 10));
+    Err(Failure::Message(format!("not checked, because the groups or their topics cannot be described: {names}")))
 }
 
 /// Brokers list only the groups that they coordinate.

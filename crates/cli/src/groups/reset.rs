@@ -30,7 +30,7 @@ pub struct Reset {
     partition: Vec<i32>,
     /// Only show the new offsets.
     #[arg(long)]
-    dry_run: bool,
+    pub dry_run: bool,
     /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -40,6 +40,10 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
     let name = &arguments.group;
     let group = find(client, name).await?;
     let current = offsets_of(group.as_ref());
+    if arguments.topic.is_empty() && group.as_ref().is_some_and(|group| group.coverage.has_hidden_topics) {
+        let why = "also reads topics that you may not describe; --topic resets only the others";
+        return Err(Failure::Message(format!("group {name} {why}")));
+    }
     let partitions = partitions_to_reset(client, arguments, &current).await?;
     if partitions.is_empty() {
         let why = if group.is_some() {

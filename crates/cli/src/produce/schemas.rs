@@ -126,9 +126,13 @@ impl<'a> Schemas<'a> {
         self.schema(Part::Key)?.decode_readable(&framed(record, Part::Key)?.payload()).ok()
     }
 
-    /// A stored key as `consume` shows it, if it has a schema that decodes it.
+    /// A stored key as JSON, if it has a schema that decodes it. It has the form of the latest schema if that can
+    /// encode it, which may add or reorder fields.
     pub async fn stored_key_json(&mut self, record: &ConsumerRecord) -> Result<Option<String>, Failure> {
-        Ok(self.decoder_for(record, Part::Key).await?.and_then(|it| it.show(record, Part::Key, "null").ok()))
+        let shown = self.decoder_for(record, Part::Key).await?.and_then(|it| it.show(record, Part::Key, "null").ok());
+        let (Some(json), Some(encoder)) = (&shown, &mut self.encoder) else { return Ok(shown) };
+        let key = encoder.encode_part(Part::Key, json.as_bytes(), None).await.ok().flatten();
+        Ok(self.encoded_key_json(&ProducerRecord { key, ..ProducerRecord::default() }).or(shown))
     }
 
     /// The name of a stored key's or value's type in its own schema.

@@ -1,7 +1,7 @@
 //! Finds the stored form of a key. Compaction compares bytes within one partition, but the key that a user types, or
 //! copies from `consume`, can be stored with an older schema ID, as a binary number, or in another partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use raftsman_cli_support::dialog::printable;
@@ -38,11 +38,13 @@ pub struct StoredKeys<'a> {
     /// The forms of each key, by its [`comparable`] text. `None` until the topic has been read.
     by_text: Option<BTreeMap<Vec<u8>, Vec<Stored>>>,
     is_compacted: Option<bool>,
+    /// Whether the user may not read the topic.
+    is_denied: bool,
 }
 
 impl<'a> StoredKeys<'a> {
     pub fn new(arguments: &'a Arguments, client: &'a Client) -> Self {
-        StoredKeys { arguments, client, by_text: None, is_compacted: None }
+        StoredKeys { arguments, client, by_text: None, is_compacted: None, is_denied: false }
     }
 
     /// The records that update or delete the key as it is stored. Empty if `record`, whose key was `typed`, will do.
@@ -53,7 +55,7 @@ impl<'a> StoredKeys<'a> {
         schemas: &mut Schemas<'_>,
     ) -> Result<Vec<ProducerRecord>, Failure> {
         let Arguments { topic, tombstone, placement, .. } = self.arguments;
-        if !tombstone && !self.may_have_older_form(record, schemas).await? {
+        if self.is_denied || (!tombstone && !self.may_have_older_form(record, schemas).await?) {
             return Ok(Vec::new());
         }
         let own = record.key.as_deref().unwrap_or_default();
@@ -71,7 +73,7 @@ impl<'a> StoredKeys<'a> {
                              {topic}; --partitioner writes the key with the latest"
                         )));
                     }
-                    self.by_text = Some(BTreeMap::new());
+                    self.is_denied = true;
                     return Ok(Vec::new());
                 }
                 keys => keys?,
@@ -85,6 +87,13 @@ impl<'a> StoredKeys<'a> {
                 "no record of {topic} has the key {}, so nothing was written. To write the tombstone anyway, add \
                  --partitioner murmur2 or --partition",
                 printable(&String::from_utf8_lossy(typed))
+            )));
+        }
+        let live = BTreeSet::from_iter(stored.iter().filter(|it| !it.is_deleted).map(|it| &it.key));
+        if live.len() > 1 && schemas.schema(Part::Key).is_none() {
+            return Err(Failure::Message(format!(
+                "{topic} has {} different keys that look like this one, so nothing was written; --key-type chooses one",
+                live.len()
             )));
         }
         Ok(Vec::from_iter(targets(stored, record.value.is_none()).into_iter().map(|it| it.addressed(record))))

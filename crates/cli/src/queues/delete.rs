@@ -4,6 +4,7 @@ use clap::Args;
 use raftsman_cli_support::dialog::{Format, confirm, printable};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
+use raftsman_cli_support::visibility::check_all_groups_visible;
 use raftsman_client::any_group::Kind;
 use raftsman_client::{Client, ConfigChange, ConfigSource, ResourceKind};
 use raftsman_queues::{Queue, Status, default_dead_letter_topic, existing_topic, resource, value};
@@ -18,7 +19,7 @@ use crate::groups::lookup::check_inactive;
 pub struct Delete {
     pub(super) queue: String,
     /// Delete only the share group and its settings. Topics that existed before the queue are kept anyway, and so are
-    /// those that other groups use, if you may describe these groups.
+    /// those that other groups use.
     #[arg(long)]
     keep_topics: bool,
     /// Do not ask for confirmation.
@@ -81,6 +82,7 @@ async fn delete_group(client: &Client, name: &str) -> Result<(), Failure> {
 async fn own_topics(client: &Client, queue: &Queue) -> Result<Vec<String>, Failure> {
     let unknown =
         |why| Failure::Message(format!("cannot tell whether other groups use the topics: {why}; see --keep-topics"));
+    check_all_groups_visible(client).await.map_err(unknown)?;
     let users = other_users(client, queue).await.map_err(unknown)?;
     let mut used = queue.topics();
     used.extend(queue.dead_letter_topic());

@@ -63,6 +63,7 @@ impl<'a> Names<'a> {
                     (Delete, group),
                     (AlterConfigs, group),
                     (Delete, redrives),
+                    (Describe, Group("*")),
                     (Delete, topic),
                     (DescribeConfigs, topic),
                     (Delete, letters),

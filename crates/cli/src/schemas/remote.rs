@@ -271,19 +271,20 @@ impl<'a> Destination<'a> {
     pub async fn register(&self, path: &Path, normalize: bool, output: Output) -> Result<bool, Failure> {
         let Ok(schema) = self.read(path)?.inspect_err(|why| reject(path, why, output)) else { return Ok(false) };
         // A user who may write a subject need not be allowed to read it.
-        let before = self.client.versions(self.subject).await.ok();
+        let known = self.client.version_of(self.subject, &schema).await.ok();
         let Some(id) = unless_rejected(path, self.client.register(self.subject, &schema, normalize).await, output)?
         else {
             return Ok(false);
         };
-        if before.is_some() && before == self.client.versions(self.subject).await.ok() {
-            match self.client.version(self.subject, LATEST).await? {
-                (latest, latest_id, _) if latest_id == id => complain!("Nothing has changed: it is version {latest}."),
-                (latest, ..) => complain!(
-                    "Nothing has changed: it is an earlier version, and version {latest} stays the latest. \
-                     `raftsman schemas delete {} {latest}` removes that one.",
+        if let Some(version) = known {
+            complain!("Nothing has changed: it is version {version} already.");
+            if let Ok((latest, ..)) = self.client.version(self.subject, LATEST).await
+                && latest != version
+            {
+                complain!(
+                    "Version {latest} stays the latest; `raftsman schemas delete {} {latest}` removes it.",
                     self.subject
-                ),
+                );
             }
         }
         match output.json {

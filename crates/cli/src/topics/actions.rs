@@ -122,7 +122,7 @@ impl Action {
                 let of_topic = if partitions.is_some() { Operation::Alter } else { Operation::Describe };
                 (of_settings.into_iter().chain([of_topic]).collect(), std::slice::from_ref(topic))
             }
-            Action::Trim(arguments) => (vec![Operation::Delete], std::slice::from_ref(&arguments.topic)),
+            Action::Trim(arguments) => (arguments.operations(), std::slice::from_ref(&arguments.topic)),
             Action::Delete { topics, .. } => (vec![Operation::Delete], &topics[..]),
         };
         topics

@@ -5,6 +5,7 @@ use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
 use raftsman_client::{Client, OffsetAt, Offsets, ResetTo};
+use raftsman_metadata::Operation;
 use raftsman_schemas::readable::timestamp_text;
 use serde_json::json;
 
@@ -27,6 +28,13 @@ pub struct Trim {
     /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
+}
+
+impl Trim {
+    pub fn operations(&self) -> Vec<Operation> {
+        let is_time = matches!(self.before, ResetTo::Log(OffsetAt::Time(_)));
+        [Operation::Delete].into_iter().chain(is_time.then_some(Operation::Read)).collect()
+    }
 }
 
 /// Rejects the typos that would delete far more than was meant.

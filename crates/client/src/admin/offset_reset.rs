@@ -173,11 +173,9 @@ impl Client {
                 Ok(piece) => piece,
                 // The records have been deleted meanwhile.
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => break,
-                // Without the permission Read, only the first record with a timestamp can be found.
                 Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
-                    let first = self.list_offsets([at.clone()], OffsetAt::Time(0)).await.remove(at).transpose()?;
-                    is_known = first.flatten().is_some_and(|first| first.offset < position);
-                    break;
+                    let message = format!("a time needs Read, to check that the records have timestamps: {error}");
+                    return Err(ClientError::Server { code: ErrorCode::TopicAuthorizationFailed, message });
                 }
                 Err(error) => return Err(error),
             };

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::runtime::BoxFuture;
-use raftsman_env::time::Instant;
+use raftsman_env::time::{Instant, timeout};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 pub use options::{GroupOptions, GroupProtocol};
@@ -25,6 +25,9 @@ pub(crate) use membership::decode_assignment;
 pub trait CommitGuard: std::fmt::Debug + Send + Sync {
     /// Whether all records that were marked as processed may be committed now.
     fn admits_commit(&self) -> BoxFuture<'_, bool>;
+
+    /// Tells whether the group has stored the commit that was admitted.
+    fn note_commit(&self, is_stored: bool);
 }
 
 #[derive(Debug)]
@@ -229,16 +232,32 @@ impl GroupConsumer {
             if changed.is_empty() {
                 return Ok(());
             }
-            if let Some(guard) = &self.guard
-                && !guard.admits_commit().await
-            {
+            if !self.is_commit_admitted().await? {
                 return Ok(());
             }
-            if self.membership.commit_offsets(&changed).await? {
+            let is_stored = self.membership.commit_offsets(&changed).await?;
+            self.guard.iter().for_each(|guard| guard.note_commit(is_stored));
+            if is_stored {
                 self.committed.extend(changed);
             }
             Ok(())
         })
+    }
+
+    /// Keeps the session alive while the guard waits. A rebalance ends the wait, because the other members need this one.
+    async fn is_commit_admitted(&mut self) -> Result<bool, ClientError> {
+        let Some(guard) = self.guard.clone() else { return Ok(true) };
+        let mut verdict = guard.admits_commit();
+        loop {
+            if let Ok(is_admitted) = timeout(self.options.heartbeat_interval, &mut verdict).await {
+                return Ok(is_admitted);
+            }
+            if !self.membership.heartbeat(&self.topics).await? {
+                guard.note_commit(false);
+                self.consumer = None;
+                return Ok(false);
+            }
+        }
     }
 
     /// Commits and leaves the group, so that the other members get the partitions immediately.

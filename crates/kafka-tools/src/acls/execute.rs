@@ -4,7 +4,7 @@ use futures::future::join_all;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, say};
 use raftsman_client::{Client, DeleteAclsFilter};
-use raftsman_metadata::{Acl, Permission, ResourceType};
+use raftsman_metadata::{Acl, Operation, Permission, ResourceType};
 use raftsman_settings::node;
 use raftsman_types::{ErrorCode, listed};
 use tokio::time::timeout;
@@ -15,6 +15,7 @@ use super::terms::{ByPattern, Entry, Pattern, creation, filter, halves, known_ac
 /// Creates all ACLs with one request, so that they take effect together.
 pub(super) async fn add(client: &Client, wanted: &ByPattern) -> Result<(), Failure> {
     check_effects(client, wanted).await?;
+    keep_an_administrator(client, &Vec::from_iter(acls_in(wanted)), &[]).await?;
     let mut creations = Vec::new();
     for (pattern, entries) in wanted {
         let existing = match describe(client, [Some(pattern)]).await {
@@ -84,11 +85,42 @@ fn acls_in(grouped: &ByPattern) -> impl Iterator<Item = Acl> {
     all.filter_map(|acl| known_acl(&acl))
 }
 
-/// Fails if nobody could change ACLs once those that match the filters are gone.
-async fn keep_an_administrator(client: &Client, filters: &[DeleteAclsFilter]) -> Result<(), Failure> {
+/// Fails if a grant that is to be removed does not exist, while another ACL of its principal grants the same. Kafka's
+/// tool succeeds, and the user believes that the access has ended.
+async fn check_revocation(client: &Client, wanted: &ByPattern) -> Result<(), Failure> {
+    let named = Vec::from_iter(acls_in(wanted).filter(|it| it.permission == Permission::Allow));
+    if named.is_empty() {
+        return Ok(());
+    }
+    let present = match describe(client, [None]).await {
+        // A DENY of Describe does not take away the right to remove ACLs.
+        Err(Failure::Client(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Ok(()),
+        present => Vec::from_iter(acls_in(&present?)),
+    };
+    for acl in named.iter().filter(|it| it.operation != Operation::Describe) {
+        let grants =
+            |it: &&Acl| it.permission == Permission::Allow && it.principal == acl.principal && it.overlaps(acl);
+        match present.iter().filter(grants).find(|it| !named.contains(it)) {
+            None => {}
+            Some(other) if present.contains(acl) => {
+                complain!("Warning: {} keeps access through {other}", acl.principal)
+            }
+            Some(other) => {
+                return Err(Failure::Message(format!(
+                    "{acl} does not exist, but {other} grants that access. No ACL was removed"
+                )));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Fails if nobody could change ACLs once these are created, and those that match the filters are gone.
+async fn keep_an_administrator(client: &Client, created: &[Acl], filters: &[DeleteAclsFilter]) -> Result<(), Failure> {
     let of_cluster =
         Vec::from_iter(filters.iter().filter(|it| it.resource_type_filter == ResourceType::Cluster.code()));
-    if of_cluster.is_empty() {
+    let denies = |acl: &Acl| acl.resource_type == ResourceType::Cluster && acl.permission == Permission::Deny;
+    if of_cluster.is_empty() && !created.iter().any(denies) {
         return Ok(());
     }
     let mut deleted = Vec::new();
@@ -96,20 +128,21 @@ async fn keep_an_administrator(client: &Client, filters: &[DeleteAclsFilter]) ->
         deleted.extend(client.describe_acls(filter.clone()).await?.iter().filter_map(known_acl));
     }
     let before = Vec::from_iter(acls_in(&describe(client, [None]).await?));
-    let after = before.iter().filter(|acl| !deleted.contains(acl));
+    let after = before.iter().filter(|acl| !deleted.contains(acl)).chain(created);
     if Acl::has_administrator(after)
         || !Acl::has_administrator(before.iter())
         || Authorization::read(client).await.may_have_super_user()
     {
         return Ok(());
     }
-    let remedy = "`raftsman acls delete --allow-lockout` does it anyway";
+    let remedy = "`raftsman acls` with --allow-lockout does it anyway";
     Err(Failure::Message(format!(
-        "this takes Alter on the cluster from the last administrator, so no ACL was removed; {remedy}"
+        "this takes Alter on the cluster from the last administrator, so nothing was changed; {remedy}"
     )))
 }
 
 pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool) -> Result<(), Failure> {
+    check_revocation(client, wanted).await?;
     let mut filters = Vec::new();
     for (pattern, entries) in wanted {
         let question = match entries.is_empty() {
@@ -121,7 +154,7 @@ pub(super) async fn remove(client: &Client, wanted: &ByPattern, is_forced: bool)
             filters.extend(entries.is_empty().then(|| filter(Some(pattern), None)));
         }
     }
-    keep_an_administrator(client, &filters).await?;
+    keep_an_administrator(client, &[], &filters).await?;
     if !filters.is_empty() && client.delete_acls(filters).await? == 0 {
         complain!(
             "No ACL matched, so none was removed. Operation, host and pattern type must be those that --list shows."

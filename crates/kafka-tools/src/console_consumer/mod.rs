@@ -54,7 +54,7 @@ pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
         let mut printer = Printer { client: &client, arguments, formatter, source, silence, count: 0 };
         let mut signals = EndSignals::listen()?;
         let read = printer.print_until_end(&mut signals).await;
-        let closed = printer.source.close().await;
+        let closed = printer.source.close(read).await;
         complain!("Processed a total of {} messages", printer.count);
         if arguments.enable_systest_events {
             say!("shutdown_complete");
@@ -63,7 +63,6 @@ pub fn run(arguments: &ConsumerArguments) -> Result<ExitCode, Failure> {
         if let (0, [why, ..]) = (printer.count, unreachable(&client).as_slice()) {
             return Err(Failure::Message(why.clone()));
         }
-        read?;
         closed?;
         Ok(signals.consumer_exit_code())
     })

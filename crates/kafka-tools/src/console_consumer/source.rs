@@ -68,11 +68,8 @@ impl Source {
         let topics = Topics { found: subscription.follow(client.clone(), read.clone()), read };
         if let Some(group) = group {
             let mut member = Box::new(GroupConsumer::new(client, topics.names(), group, options));
-            let guard = Arc::<OutputGuard>::default();
-            // A reader that exits after a single record has still got all that was asked for.
-            if arguments.max_messages != Some(1) {
-                member.guard_commits(guard.clone());
-            }
+            let guard = Arc::new(OutputGuard::new(arguments.max_messages == Some(1)));
+            member.guard_commits(guard.clone());
             return Ok(Source::Group(member, topics, guard));
         }
         let no_start = || Failure::Usage("auto.offset.reset=none needs a --group with committed offsets".to_owned());
@@ -136,13 +133,11 @@ impl Source {
         }
     }
 
-    /// Commits and leaves, where that applies.
-    pub async fn close(self) -> Result<(), Failure> {
-        if let Source::Group(group, _, guard) = self {
-            group.close().await?;
-            guard.outcome()?;
-        }
-        Ok(())
+    /// Commits and leaves, where that applies. A failure of the `read` takes precedence, unless it is a closed output.
+    pub async fn close(self, read: Result<(), Failure>) -> Result<(), Failure> {
+        let Source::Group(group, _, guard) = self else { return read };
+        let closed = group.close().await.map_err(Failure::from).and_then(|()| Ok(guard.outcome()?));
+        if matches!(read, Err(Failure::OutputClosed)) { closed.and(read) } else { read.and(closed) }
     }
 }
 

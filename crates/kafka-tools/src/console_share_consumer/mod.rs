@@ -108,10 +108,7 @@ async fn print_records(
             _ = &mut interrupted => None,
         };
         if !printed.is_empty() {
-            // A reader that exits after a single record has still got all that was asked for.
-            if most > 1 {
-                wait_for_delivery().await?;
-            }
+            wait_for_delivery(printed.len() == 1).await?;
             *count += printed.len() as u64;
             last_record = Instant::now();
             printed.into_iter().for_each(|(record, acknowledgement)| consumer.acknowledge(record, acknowledgement));

@@ -22,7 +22,13 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
     let mut moved: BTreeMap<&str, Offsets> = BTreeMap::new();
     for group in &groups {
         // Committing offsets creates a group that does not exist yet.
-        let state = find_group(client, group).await?.map_or_else(|| "Empty".to_owned(), |group| group.state);
+        let found = find_group(client, group).await?;
+        if arguments.all_topics && found.as_ref().is_some_and(|group| group.has_hidden_topics) {
+            return Err(Failure::Message(format!(
+                "Group '{group}' also reads topics that you may not describe. Use --topic."
+            )));
+        }
+        let state = found.map_or_else(|| "Empty".to_owned(), |group| group.state);
         if state != "Empty" {
             complain!(
                 "Error: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}. \

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{Offsets, log_offsets, partitions_of};
 use raftsman_cli_support::output::{complain, say};
+use raftsman_cli_support::visibility::may_describe_topics_with_prefix;
 use raftsman_client::{Client, OffsetAt};
 use raftsman_types::{ErrorCode, TopicPartition};
 
@@ -13,6 +14,13 @@ use crate::streams_groups::is_internal;
 
 /// Resets the application: its members go, offsets move, and its own topics are deleted.
 pub async fn reset(client: &Client, arguments: &StreamsResetArguments, target: &Target) -> Result<ExitCode, Failure> {
+    let prefix = format!("{}-", arguments.application_id);
+    if arguments.internal_topics.is_empty() && !may_describe_topics_with_prefix(client, &prefix).await? {
+        return Err(Failure::Message(format!(
+            "ERROR: Finding the internal topics needs Describe on the topic prefix {prefix}. Nothing was reset. Grant that, \
+             or name them with --internal-topics."
+        )));
+    }
     remove_members(client, arguments).await?;
     let all = client.describe_topics(None).await?;
     let topics: BTreeSet<&str> = all.topics.keys().map(|name| &**name).collect();

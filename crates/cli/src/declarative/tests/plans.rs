@@ -228,10 +228,10 @@ fn new_acls_need_the_flag_if_they_can_lock_somebody_out() {
 fn entries_that_match_no_client_get_a_warning() {
     let state = cluster("acls: []");
     for (file, expected) in [
-        ("acls: [{principal: 'user:a', topic: t, operations: Read}]", "spelled User"),
+        ("acls: [{principal: 'user:a', topic: t, operations: Read}]", "begins with User:"),
         ("acls: [{principal: 'User: a', topic: t, operations: Read}]", "a blank"),
         ("acls: [{principal: 'User:a', topic: t, operations: Read, host: app1}]", "must be an IP address"),
-        ("acls: [{principal: 'User:a', topic: 'team.*', operations: Read}]", "pattern: prefixed"),
+        ("acls: [{principal: 'User:a', topic: 'team.*', operations: Read}]", "make the ACL prefixed"),
         ("acls: [{principal: 'User:a', topic: 'a,b', operations: Read}]", "no topic can have this name"),
         ("acls: [{principal: 'User:a', group: g, operations: Write}]", "no such operation"),
         ("quotas: [{user: <default>, config: {request_percentage: 5}}]", "write default-user: true"),
