@@ -264,8 +264,8 @@ mod tests {
             read_values(None, &flags).unwrap()
         };
         let values = read(&[("sasl.mechanisms", "PLAIN"), ("ssl.ca.location", "ca.crt")]);
-        let login = read(&[("sasl.mechanisms", "PLAIN"), ("sasl.username", "shop"), ("sasl.password", "a\"b")]);
-        assert!(login[JAAS_CONFIG].ends_with(r#"PlainLoginModule required username="shop" password="a\"b";"#));
+        let credentials = read(&[("sasl.mechanisms", "PLAIN"), ("sasl.username", "shop"), ("sasl.password", "a\"b")]);
+        assert!(credentials[JAAS_CONFIG].ends_with(r#"PlainLoginModule required username="shop" password="a\"b";"#));
         assert_eq!([&values["sasl.mechanism"], &values["ssl.truststore.location"]], ["PLAIN", "ca.crt"]);
         assert_eq!(
             read(&[("sasl.mechanisms", "PLAIN"), ("sasl.mechanism", "OAUTHBEARER")])["sasl.mechanism"],
