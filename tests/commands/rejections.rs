@@ -56,6 +56,8 @@ fn schema_commands_register_what_serializers_look_up_and_keep_the_level() {
         file money 'message Money {}'; file item 'import "money.proto"; message Item { Money price = 1; }'
         file order 'import "money.proto"; import "item.proto"; message Order { Item item = 1; Money total = 2; }'
         file reversed 'import "item.proto"; import "money.proto"; message Order { Item item = 1; Money total = 2; }'
+        file first 'import public "money.proto";'; file second 'import public "first.proto";'
+        file public 'import "second.proto"; message Order { Money total = 2; }'
         file indirect 'import "item.proto"; message Order { Money total = 2; }'"#;
     let references = |name: &str| {
         format!(
@@ -69,6 +71,7 @@ fn schema_commands_register_what_serializers_look_up_and_keep_the_level() {
             (files, 0, ""),
             (&references("order"), 0, "money item\n"),
             (&references("reversed"), 0, "item money\n"),
+            ("raftsman schemas check public.proto", 0, "is valid"),
             ("raftsman schemas check indirect.proto", 1, "not valid"),
             ("raftsman schemas register order.proto --subject order", 0, "Nothing has changed: it is version 1"),
             ("raftsman schemas compatibility order --set FULL_TRANSITIVE; raftsman schemas delete order", 0, ""),

@@ -310,6 +310,9 @@ pub async fn describe(client: &Client, group: Group, check: StallCheck, format: 
         }
     }
     survey.conclude()?;
+    if check.check_stalls && survey.groups.iter().any(|group| group.coverage.has_hidden_topics) {
+        return Err(Failure::Message("the topics that you may not describe were not checked".to_owned()));
+    }
     survey.completeness
 }
 

@@ -97,7 +97,8 @@ async fn check_revocation(client: &Client, wanted: &ByPattern) -> Result<(), Fai
         Err(Failure::Client(error)) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => return Ok(()),
         present => Vec::from_iter(acls_in(&present?)),
     };
-    for acl in named.iter().filter(|it| it.operation != Operation::Describe) {
+    // Roles include Describe and Create, which other grants commonly share.
+    for acl in named.iter().filter(|it| !matches!(it.operation, Operation::Describe | Operation::Create)) {
         let grants =
             |it: &&Acl| it.permission == Permission::Allow && it.principal == acl.principal && it.overlaps(acl);
         match present.iter().filter(grants).find(|it| !named.contains(it)) {

@@ -24,7 +24,7 @@ pub async fn reset(client: &Client, arguments: &ConsumerGroupsArguments, target:
         // Committing offsets creates a group that does not exist yet.
         let found = find_group(client, group).await?;
         if arguments.all_topics && found.as_ref().is_some_and(|group| group.has_hidden_topics) {
-            return Err(Failure::Message(format!(
+            return Err(Failure::Usage(format!(
                 "Group '{group}' also reads topics that you may not describe. Use --topic."
             )));
         }

@@ -160,6 +160,19 @@ impl Linker {
         self.add(name, &source).map(|()| true)
     }
 
+    /// The pool follows only one level of `import public`, whereas `protoc` follows all.
+    fn add_public_imports(&self, imports: &mut Vec<String>) {
+        let mut open = Vec::from_iter(imports.iter().filter_map(|name| self.pool.get_file_by_name(name)));
+        while let Some(file) = open.pop() {
+            for public in file.public_dependencies() {
+                if !imports.iter().any(|name| name == public.name()) {
+                    imports.push(public.name().to_owned());
+                    open.push(public);
+                }
+            }
+        }
+    }
+
     fn add(&mut self, name: &str, source: &Source) -> Result<(), String> {
         if self.pool.files().len().max(source.file.dependency.len()) >= MAX_FILES {
             return Err(format!("a schema and its imports may be at most {MAX_FILES} files"));
@@ -181,6 +194,8 @@ impl Linker {
             // As in Karapace, a file sees each reference, whether it imports it or not.
             file.dependency = self.pool.files().map(|file| file.name().to_owned()).collect();
             (file.public_dependency, file.weak_dependency) = Default::default();
+        } else {
+            self.add_public_imports(&mut file.dependency);
         }
         check::take_map_entries(source.file.package(), &mut file.message_type, &mut self.map_entries);
         let added = self.pool.add_file_descriptor_proto(file);
