@@ -19,12 +19,14 @@ const FILES: &str = r#"echo '{"type": "record", "name": "Order", "fields": [{"na
     echo '{"email": "a@example.com"}' | { raftsman topics create users --profile admin; raftsman produce users --profile admin; }"#;
 
 /// What an example may lack, because it continues the text around it, or is for a client.
-const FRAGMENTS: [(&str, &str); 8] = [
+const FRAGMENTS: [(&str, &str); 10] = [
     ("", "no such file"),
     ("", "there is no file"),
     ("", "cannot read /etc/kafka/"),
     ("", "unknown key security.protocol"),
     ("", "unknown key sasl.mechanism "),
+    ("", "there are JAAS settings, but no listener uses SASL"),
+    ("tls.md", "the default listener has no TLS"),
     ("backup.md", "backup.interval.ms needs a bucket"),
     ("security.md", "TLS needs a key and a certificate"),
     ("acls.md", "nodes do not authenticate"),
