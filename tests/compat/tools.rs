@@ -220,7 +220,7 @@ fn prepare(bootstrap: &str, files: &Path) -> RunningConsumer {
     let keys = "--reader-property parse.key=true --reader-property key.separator=:";
     succeed(&format!("kafka-console-producer --topic orders {keys}"), &records);
     succeed("kafka-consumer-groups --reset-offsets --group done --topic orders --to-offset 5 --execute", "");
-    let live = own("kafka-console-consumer --topic orders --group live --from-beginning").spawn();
+    let live = own("kafka-console-consumer --topic orders --group live --from-beginning").stdout(Stdio::null()).spawn();
     let live = RunningConsumer(live.expect("a consumer can be started"));
     // It must have committed, or the tools would see different offsets.
     let has_no_lag = |line: &&str| line.split_whitespace().nth(5) == Some("0");
