@@ -31,7 +31,7 @@ pub async fn may_describe_topics_with_prefix(client: &Client, prefix: &str) -> R
     Ok(described.topics.values().all(|topic| topic.error != ErrorCode::TopicAuthorizationFailed))
 }
 
-/// Fails if brokers may omit groups from their lists.
+/// Fails unless the user may describe the group `*`. A DENY can still hide a group.
 pub async fn check_all_groups_visible(client: &Client) -> Result<(), Failure> {
     match client.group_coordinator(&random_name("")).await {
         Err(error) if error.code() == Some(ErrorCode::GroupAuthorizationFailed) => Err(Failure::Message(format!(
