@@ -136,8 +136,8 @@ fn a_user_who_sees_only_a_part_gets_no_verdict_on_the_whole() {
         raftsman profile create shop --command-config secure/admin.properties --user shop --password-file secret";
     let prepare = r#"raftsman users create shop --password-file secret; raftsman queues create jobs; raftsman topics create events -c retention.ms=-1
         echo '{"key": "a", "value": 1, "timestamp_ms": 1000}' | raftsman produce events --records
-        raftsman groups reset audit -t jobs --to start
-        raftsman acls create shop -o All -t jobs,dlq.jobs -g jobs --prefixed; raftsman acls create shop -o Describe --cluster
+        raftsman groups reset audit -t jobs --to start; raftsman topics create secret; raftsman groups reset jobs-mixed -t jobs -t secret --to start
+        raftsman acls create shop -o All -t jobs,dlq.jobs -g jobs --prefixed
         raftsman acls create shop -o Write,Delete -t events"#;
     check(&cluster, &[(profiles, 0, ""), (&as_user("admin", prepare), 0, "")]);
     wait_until("the last ACL", WAIT_TIMEOUT, || run(&cluster, &shop("raftsman topics describe events")).0 == Some(0));
@@ -146,10 +146,18 @@ fn a_user_who_sees_only_a_part_gets_no_verdict_on_the_whole() {
         &[
             (&shop("raftsman topics trim events --before -1d"), 1, "--operation Delete,Read --topic events"),
             (&shop("raftsman produce events -k a --tombstone"), 0, "Produced 1 record"),
-            (&shop("raftsman queues delete jobs"), 1, "Describe on the group *"),
-            (&shop("raftsman groups list --check-stalls"), 1, "cannot be described: audit"),
+            (&shop("raftsman groups reset jobs-mixed --to end"), 1, "may not describe"),
+            (&shop("raftsman queues delete jobs"), 1, "needs Describe on the cluster"),
+            (&shop("raftsman groups list --check-stalls"), 1, "needs Describe on the cluster"),
+            (&shop("raftsman health"), 1, "Permission denied"),
+            (&as_user("admin", "raftsman acls create shop -o Describe --cluster"), 0, ""),
         ],
     );
+    let list = shop("raftsman groups list --check-stalls");
+    wait_until("the whole list", WAIT_TIMEOUT, || {
+        run(&cluster, &list).1.contains("cannot be described: audit, jobs-mixed")
+    });
+    check(&cluster, &[(&shop("raftsman queues delete jobs"), 1, "cannot tell whether other groups")]);
 }
 
 #[test]
@@ -166,6 +174,45 @@ fn a_slow_reader_keeps_its_session_and_a_withheld_commit_is_reported() {
             ("raftsman groups describe g --json", 0, r#""lag":0"#),
         ],
     );
+}
+
+#[test]
+fn a_reader_that_blocks_the_output_gets_each_record_once_also_if_a_member_joins() {
+    let cluster = start("--topic orders:1 --override group.min.session.timeout.ms=1000");
+    let timeouts = "session.timeout.ms=4000 -X heartbeat.interval.ms=200";
+    let member =
+        |group: &str, count: u32| format!("raftsman consume orders --group {group} --values -n {count} -X {timeouts}");
+    let tool = "raftsman kafka-console-consumer --topic orders --group tool --from-beginning --max-messages 3000 \
+        --command-property session.timeout.ms=4000 --command-property heartbeat.interval.ms=200";
+    let slowly = "(read first; echo $first; touch began; sleep 6; cat)";
+    let joined = format!(
+        "rm began; {} | {slowly} > first &
+        until [ -e began ]; do sleep 0.1; done
+        timeout 30 \"$0\" consume orders --group two --values -X {timeouts} > second & second=$!
+        until raftsman groups describe two --json | grep -q '\"lag\":0'; do sleep 0.2; done
+        kill $second; wait; sort first second | cmp - numbers",
+        member("two", 400)
+    );
+    check(
+        &cluster,
+        &[
+            ("seq -f %0200.0f 3000 > numbers; raftsman produce orders numbers", 0, ""),
+            (&format!("{} | {slowly} | cmp - numbers; {tool} | {slowly} | cmp - numbers", member("one", 3000)), 0, ""),
+            ("raftsman groups describe one --json", 0, r#""lag":0"#),
+            ("raftsman groups describe tool --json", 0, r#""lag":0"#),
+            (&joined, 0, ""),
+        ],
+    );
+}
+
+#[test]
+fn a_misspelled_broker_setting_is_rejected() {
+    let alter = "raftsman kafka-configs --alter --broker-defaults --add-config";
+    let steps = [
+        (&*format!("{alter} log.retension.ms=-1"), 1, "did you mean log.retention.ms"),
+        (&*format!("{alter} log.retention.ms=-1,my.plugin.setting=1"), 0, "Completed"),
+    ];
+    check(&start(""), &steps);
 }
 
 #[test]
@@ -193,11 +240,22 @@ fn balance_keeps_the_throttles_of_the_operator() {
         run("balance --execute --throttle 50MB --max-disk-usage 100");
         wait_until("only the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
     }
-    // A killed command has throttled the moves that are still to be made.
-    run("kafka-configs --alter --topic orders --add-config follower.replication.throttled.replicas=[0:1,1:1,2:1,3:1]");
-    wait_until("the leftovers", WAIT_TIMEOUT, || throttles().len() == 3);
-    assert!(run("balance --drain 2 --execute --max-disk-usage 100").contains("earlier moves are removed"));
-    wait_until("no throttle", WAIT_TIMEOUT, || throttles().is_empty());
+    let records = "--topic orders --num-records 4000 --record-size 1000 --throughput -1";
+    run(&format!("kafka-producer-perf-test {records}"));
+    let home = tempfile::tempdir().expect("a directory");
+    let drain = |throttle: &str| {
+        let mut command = std::process::Command::new(raftsman_testkit::raftsman_binary());
+        command.args(["balance", "--drain", "2", "--execute", "--max-disk-usage", "100", "--throttle", throttle]);
+        command.args(["--bootstrap-server", &cluster.nodes[0].client_address.to_string()]);
+        command.env("XDG_CONFIG_HOME", home.path());
+        command
+    };
+    let mut killed = drain("1KB").spawn().expect("the command starts");
+    wait_until("the command's rate", WAIT_TIMEOUT, || !throttles().iter().any(|it| it == own[1]));
+    killed.kill().and_then(|()| killed.wait()).expect("the command ends");
+    let resumed = drain("50MB").output().expect("the command starts");
+    assert!(String::from_utf8_lossy(&resumed.stdout).contains("earlier moves are removed"), "{resumed:?}");
+    wait_until("only the operator's throttles", WAIT_TIMEOUT, || throttles() == own);
 }
 
 #[test]

@@ -31,17 +31,14 @@ pub async fn may_describe_topics_with_prefix(client: &Client, prefix: &str) -> R
     Ok(described.topics.values().all(|topic| topic.error != ErrorCode::TopicAuthorizationFailed))
 }
 
-/// Fails unless the user may describe the group `*`. A DENY can still hide a group.
+/// Brokers silently omit the groups that a user may not describe, unless the user may describe the cluster.
 pub async fn check_all_groups_visible(client: &Client) -> Result<(), Failure> {
-    match client.group_coordinator(&random_name("")).await {
-        Err(error) if error.code() == Some(ErrorCode::GroupAuthorizationFailed) => Err(Failure::Message(format!(
-            "this needs Describe on the group *: {}",
-            ErrorCode::GroupAuthorizationFailed
-        ))),
-        // Brokers authorize the request before they look for a coordinator.
-        Err(error) if error.code().is_none() => Err(error.into()),
-        _ => Ok(()),
+    if client.may_describe_cluster().await? {
+        return Ok(());
     }
+    Err(Failure::Message(
+        "there may be groups that you may not see, and listing all needs Describe on the cluster".into(),
+    ))
 }
 
 /// Only a wildcard, or an ACL for the prefix, matches such a name.

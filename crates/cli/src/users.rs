@@ -10,7 +10,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::block_on;
 use raftsman_cli_support::output::{complain, count, say};
 use raftsman_cli_support::private_file::read_password;
-use raftsman_client::Client;
+use raftsman_client::{Client, QuotaFilter};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_sasl::SCRAM_ITERATIONS;
 use raftsman_types::ScramMechanism;
@@ -153,6 +153,9 @@ async fn delete(client: &Client, user: &str, is_confirmed: bool, servers: &str, 
     if let Some(acls) = acls_of(client, Some(&principal)).await.ok().filter(|acls| !acls.is_empty()) {
         let remedy = format!("raftsman acls delete {} --all", quoted(&principal));
         complain!("WARN a new user of this name would get its {}; see `{remedy}`", count(acls.len(), "ACL"));
+    }
+    if client.describe_quotas(&[("user", QuotaFilter::Named(user.to_owned()))]).await.is_ok_and(|it| !it.is_empty()) {
+        complain!("Its quotas are kept. `raftsman kafka-configs` deletes them.");
     }
     Ok(())
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 use raftsman_client::{Client, ClusterDescription, LogDirDescription, Metadata};
 use raftsman_conditions::Condition;
-use raftsman_conditions::table::{DIRECTORY_FAILED, DISK_FULL, HIDDEN};
+use raftsman_conditions::table::{DIRECTORY_FAILED, DISK_FULL, PERMISSION_DENIED};
 use raftsman_settings::node;
 use raftsman_types::ErrorCode;
 use tokio::time::{Instant, timeout_at};
@@ -23,8 +23,8 @@ impl Directories {
         self.amiss.retain(|condition| condition.node.is_none_or(|node| !complete.contains(&node.0)));
         let count = self.denied_topics;
         self.amiss.extend((count > 0).then(|| {
-            let message = format!("Permission denied: the check needs Describe on all topics, and lacks it on {count}");
-            Condition::new(&HIDDEN, message)
+            let message = format!("the check needs Describe on all topics, and lacks it on {count}");
+            Condition::new(&PERMISSION_DENIED, message)
         }));
         self.amiss
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use raftsman_client::{Client, ClientError, QuorumDescription};
 use raftsman_conditions::Condition;
-use raftsman_conditions::table::{HIDDEN, QUORUM_LOST, VOTER_MISSING};
+use raftsman_conditions::table::{PERMISSION_DENIED, QUORUM_LOST, VOTER_MISSING};
 use raftsman_net::join_host_port;
 use raftsman_types::{BrokerId, ErrorCode};
 use tokio::time::{Instant, timeout_at};
@@ -51,8 +51,8 @@ impl Quorum {
                 missing.iter().map(|(id, _)| condition(*id)).collect()
             }
             Quorum::Denied(_) => {
-                let message = "Permission denied: the check needs Describe on the cluster, except with --server-only";
-                vec![Condition::new(&HIDDEN, message)]
+                let message = "the check needs Describe on the cluster";
+                vec![Condition::new(&PERMISSION_DENIED, message)]
             }
             Quorum::Unsupported(_) => Vec::new(),
             Quorum::Silent(_) => {

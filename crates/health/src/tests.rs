@@ -104,14 +104,14 @@ fn a_leader_that_does_not_serve_is_not_ok() {
 #[test]
 fn hidden_parts_fail_only_on_request() {
     let mut report =
-        healthy_with([Condition::new(&HIDDEN, "Permission denied"), Condition::new(&NOT_CHECKED, "node 1")]);
+        healthy_with([Condition::new(&HIDDEN, "an older release"), Condition::new(&NOT_CHECKED, "node 1")]);
     let lines = printed(&report);
-    assert_eq!(lines[..2], ["Warning: Permission denied", "Not checked, unreachable from here: node 1"]);
+    assert_eq!(lines[..2], ["Warning: an older release", "Not checked, unreachable from here: node 1"]);
     assert!(lines[2].starts_with("Advice: ") && lines[3] == "OK", "{lines:?}");
     report.strictness.fails_on_warnings = true;
     assert!(!report.is_well());
     let lines = printed(&Report { strictness: STRICT, ..report });
-    assert_eq!([&lines[0], lines.last().unwrap()], ["Permission denied", "NOT OK"]);
+    assert_eq!([&lines[0], lines.last().unwrap()], ["an older release", "NOT OK"]);
 }
 
 #[test]

@@ -126,8 +126,7 @@ fn health_warns_if_acls_hide_topics_or_the_quorum() {
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
         start_tool(cluster.node(1), &deny, |_| ()).wait(WAIT_TIMEOUT);
-        wait_for_health(cluster.node(1), true, &["Warning: Permission denied", text]);
-        assert_strict_check_fails(&cluster, text);
+        wait_for_health(cluster.node(1), false, &["Permission denied", text]);
     }
     run(&cluster, "health", &["--server-only"]);
 }

@@ -183,10 +183,15 @@ pub struct Profiles {
     selected_by_variable: Option<String>,
 }
 
+/// Where the commands keep a user's files.
+pub fn user_directory(variables: Variables<'_>) -> Option<PathBuf> {
+    let base = variables("XDG_CONFIG_HOME").or_else(|| Some(variables("HOME")? + "/.config"))?;
+    Some(Path::new(&base).join("raftsman"))
+}
+
 impl Profiles {
     pub fn locate(variables: Variables<'_>) -> Profiles {
-        let base = variables("XDG_CONFIG_HOME").or_else(|| Some(variables("HOME")? + "/.config"));
-        let directory = base.map(|base| Path::new(&base).join("raftsman/profiles"));
+        let directory = user_directory(variables).map(|base| base.join("profiles"));
         Profiles { directory, selected_by_variable: variables(PROFILE_VARIABLE) }
     }
 

@@ -35,9 +35,10 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
-    let earlier = limits::throttled_followers(client).await?;
-    let is_resumed = PlanExecution::new(client, &survey, &planned).is_throttled_by(&earlier);
-    let (mut plans, mut throttles) = (1, Throttles::default());
+    let (mut plans, mut throttles) = (1, Throttles::open(client).await?);
+    let has_leftovers = !throttles.is_empty();
+    let mut others = limits::throttled_followers(client).await?;
+    others.retain(|topic, followers| !throttles.covers(topic, followers));
     while !interrupt.is_asked() && (!planned.moves.is_empty() || !survey.moving.is_empty()) {
         say!("");
         let mut run = PlanExecution::new(client, &survey, &planned);
@@ -70,11 +71,11 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     if interrupt.is_asked() {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    if is_resumed {
-        limits::remove_leftovers(client).await?;
+    if has_leftovers {
         say!("\nThe throttles of the earlier moves are removed.");
-    } else if !earlier.is_empty() {
-        say!("\nThe throttles of {} are kept. `raftsman balance --cancel` removes them.", listed(earlier.keys(), 5));
+    }
+    if !others.is_empty() {
+        say!("\nOther throttles of {} are kept. `raftsman balance --cancel` removes them.", listed(others.keys(), 5));
     }
     let code = finish(&survey, &planned, arguments, servers);
     drain::warn_of_votes(client, &arguments.drain, servers).await;
@@ -134,7 +135,9 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
             count(left, "move")
         )));
     }
-    if limits::remove_leftovers(client).await? {
+    let throttles = Throttles::open(client).await?;
+    throttles.undo(client).await?;
+    if !throttles.is_empty() || limits::remove_leftovers(client).await? {
         say!("The limits for moving replicas are removed.");
     }
     drain::name_cordoned(client, servers).await;
@@ -232,15 +235,6 @@ impl<'a> PlanExecution<'a> {
     /// The total number of bytes that the brokers in `to` have to copy for this partition.
     fn bytes(&self, at: &TopicPartition, to: &[i32]) -> u64 {
         self.survey.bytes(at) * to.len() as u64
-    }
-
-    /// Whether a move has a throttle already, which a command that has not finished must have set.
-    fn is_throttled_by(&self, followers: &BTreeMap<String, Vec<String>>) -> bool {
-        let waiting = self.waiting.iter().map(|(at, replicas)| (at, self.new_brokers(at, replicas)));
-        waiting.chain(self.under_way.iter().map(|(at, moving)| (at, moving.to.clone()))).any(|(at, brokers)| {
-            let listed = followers.get(&*at.topic).map_or(&[][..], Vec::as_slice);
-            brokers.iter().any(|id| listed.contains(&format!("{}:{id}", at.partition)))
-        })
     }
 
     /// Sets the replication throttles for all moves of this run.

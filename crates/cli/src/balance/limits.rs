@@ -10,6 +10,9 @@ use raftsman_kafka_tools::reassign_partitions::throttle::{
     FOLLOWERS, LEADERS, RATES, delete_on_broker, is_down, throttled_replicas,
 };
 use raftsman_types::ErrorCode;
+use serde::{Deserialize, Serialize};
+
+use super::undo_log::UndoLog;
 
 /// How often the cluster is asked which moves are over.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -19,16 +22,37 @@ pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Topics whose settings are asked for at once.
 const TOPICS_AT_ONCE: usize = 200;
 
-/// The throttles that this command has set, so that it can undo exactly those.
-#[derive(Default)]
+/// The throttles that this command or a killed one has set, so that it can undo exactly those.
 pub struct Throttles {
-    /// The replicas that were added to each topic's lists.
-    replicas: BTreeMap<(String, &'static str), Vec<String>>,
-    /// The rates that each broker had before, in the order of `RATES`.
-    rates: BTreeMap<i32, [Option<String>; 2]>,
+    changes: Changes,
+    log: UndoLog,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Changes {
+    /// The replicas that were added, by topic and by the name of the list.
+    replicas: BTreeMap<String, BTreeMap<String, BTreeSet<String>>>,
+    /// The changed rates, by broker and by name.
+    rates: BTreeMap<i32, BTreeMap<String, Rate>>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Rate {
+    before: Option<String>,
+    /// Each value that was or was about to be set. Any other value is a later change by the operator.
+    set: BTreeSet<String>,
 }
 
 impl Throttles {
+    pub async fn open(client: &Client) -> Result<Throttles, Failure> {
+        let (log, changes) = UndoLog::open(&client.describe_cluster().await?.cluster_id)?;
+        Ok(Throttles { changes, log })
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.changes.replicas.is_empty() && self.changes.rates.is_empty()
+    }
+
     /// Limits what each broker sends and receives for these partitions. `current` has their replicas now.
     pub async fn set(
         &mut self,
@@ -39,27 +63,36 @@ impl Throttles {
     ) -> Result<(), Failure> {
         let replicas = throttled_replicas(wanted, current);
         let known = settings_of(client, &Vec::from_iter(replicas.keys().copied())).await?;
+        let mut alterations = Vec::new();
         for (topic, (leaders, followers)) in replicas {
             let mut changes = Vec::new();
             for (name, mut added) in [(LEADERS, leaders), (FOLLOWERS, followers)] {
                 let before = listed(known.get(topic), name);
                 added.retain(|replica| !before.contains(replica));
                 if !added.is_empty() && !is_for_all(&before) {
-                    self.replicas.entry((topic.to_owned(), name)).or_default().extend(added.iter().cloned());
+                    let lists = self.changes.replicas.entry(topic.to_owned()).or_default();
+                    lists.entry(name.to_owned()).or_default().extend(added.iter().cloned());
                     changes.push(ConfigChange::Set(name.to_owned(), [before, added].concat().join(",")));
                 }
             }
-            alter(client, &of(ResourceKind::Topic, topic), &changes).await?;
+            alterations.push((of(ResourceKind::Topic, topic), changes));
         }
         let live = client.metadata().brokers.keys().copied().collect::<BTreeSet<i32>>();
         let concerned: BTreeSet<i32> = wanted.values().chain(current.values()).flatten().copied().collect();
         for id in concerned.intersection(&live) {
             let broker = of(ResourceKind::Broker, &id.to_string());
             let entries = client.describe_configs(&broker).await?;
-            let own =
-                |name| entries.iter().find(|it| it.name == name && it.source == ConfigSource::BROKER)?.value.clone();
-            self.rates.entry(*id).or_insert_with(|| RATES.map(own));
-            alter(client, &broker, &RATES.map(|name| ConfigChange::Set(name.to_owned(), rate.to_string()))).await?;
+            for name in RATES {
+                let (now, rates) = (own_value(&entries, name), self.changes.rates.entry(*id).or_default());
+                rates.retain(|other, it| other != name || !it.is_replaced_by(now.as_ref()));
+                let changed = rates.entry(name.to_owned()).or_insert(Rate { before: now, set: BTreeSet::new() });
+                changed.set.insert(rate.to_string());
+            }
+            alterations.push((broker, RATES.map(|name| ConfigChange::Set(name.to_owned(), rate.to_string())).into()));
+        }
+        self.log.write(&self.changes)?;
+        for (resource, changes) in alterations {
+            alter(client, &resource, &changes).await?;
         }
         Ok(())
     }
@@ -70,25 +103,47 @@ impl Throttles {
             Some(value) => ConfigChange::Set(name.to_owned(), value),
             None => ConfigChange::Delete(name.to_owned()),
         };
-        for (id, [leader, follower]) in &self.rates {
+        for (id, rates) in &self.changes.rates {
             let broker = of(ResourceKind::Broker, &id.to_string());
-            let changes = [change(RATES[0], leader.clone()), change(RATES[1], follower.clone())];
+            let entries = match client.describe_configs(&broker).await {
+                Err(error) if is_down(&error) => Vec::new(),
+                entries => entries?,
+            };
+            let kept = rates.iter().filter(|(name, rate)| !rate.is_replaced_by(own_value(&entries, name).as_ref()));
+            let changes = Vec::from_iter(kept.map(|(name, rate)| change(name, rate.before.clone())));
             match alter(client, &broker, &changes).await {
                 Err(error) if is_down(&error) => client.alter_configs_through(None, &broker, &changes).await?,
                 altered => altered?,
             }
         }
-        let topics = Vec::from_iter(BTreeSet::from_iter(self.replicas.keys().map(|(topic, _)| topic.as_str())));
-        let known = settings_of(client, &topics).await?;
-        for ((topic, name), added) in self.replicas.iter().filter(|((topic, _), _)| known.contains_key(topic.as_str()))
-        {
-            let mut kept = listed(known.get(topic.as_str()), name);
-            kept.retain(|replica| !added.contains(replica));
-            let kept = (!kept.is_empty()).then(|| kept.join(","));
-            alter(client, &of(ResourceKind::Topic, topic), &[change(name, kept)]).await?;
+        let topics = Vec::from_iter(self.changes.replicas.keys().map(String::as_str));
+        for (topic, entries) in settings_of(client, &topics).await? {
+            let changes = self.changes.replicas[topic].iter().map(|(name, added)| {
+                let mut kept = listed(Some(&entries), name);
+                kept.retain(|replica| !added.contains(replica));
+                change(name, (!kept.is_empty()).then(|| kept.join(",")))
+            });
+            alter(client, &of(ResourceKind::Topic, topic), &Vec::from_iter(changes)).await?;
         }
-        Ok(())
+        self.log.clear()
     }
+
+    /// Whether these changes have throttled all these followers of the topic.
+    pub fn covers(&self, topic: &str, followers: &[String]) -> bool {
+        let added = self.changes.replicas.get(topic).and_then(|lists| lists.get(FOLLOWERS));
+        added.is_some_and(|added| followers.iter().all(|follower| added.contains(follower)))
+    }
+}
+
+impl Rate {
+    fn is_replaced_by(&self, now: Option<&String>) -> bool {
+        now.is_some_and(|now| !self.set.contains(now))
+    }
+}
+
+/// The value that is set for this very broker.
+fn own_value(entries: &[ConfigEntry], name: &str) -> Option<String> {
+    entries.iter().find(|it| it.name == name && it.source == ConfigSource::BROKER)?.value.clone()
 }
 
 /// The topics that throttle individual followers, as reassignments do, with those followers as `partition:broker`.

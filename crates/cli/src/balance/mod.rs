@@ -13,6 +13,7 @@ mod limits;
 mod progress;
 mod survey;
 mod tables;
+mod undo_log;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;

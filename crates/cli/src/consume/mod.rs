@@ -197,21 +197,30 @@ async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: b
     };
     let mut signals = EndSignals::listen()?;
     let printing = async {
+        let mut records = Vec::new();
         while !printer.is_done() {
             if has_reader_exited() {
                 return Err(Failure::OutputClosed);
             }
-            let records = with_statuses(source.poll(POLL).await?, checker.as_ref()).await?;
-            let processed = printer.print(&records).await?;
-            records[..processed].iter().for_each(|(record, _)| source.processed(record));
+            let formatting = async {
+                if records.is_empty() {
+                    records = with_statuses(source.poll(POLL).await?, checker.as_ref()).await?;
+                }
+                printer.format(&records).await
+            };
+            // A signal does not interrupt the write, which would leave a part of a record.
+            let (output, examined) = tokio::select! {
+                biased;
+                _ = signals.received() => break,
+                formatted = formatting => formatted?,
+            };
+            source.write_out(output).await?;
+            records.drain(..examined).for_each(|(record, _)| source.processed(&record));
             printer.warn_of_mismatches();
         }
-        Ok::<(), Failure>(())
+        Ok(())
     };
-    let printed = tokio::select! {
-        printed = printing => printed,
-        _ = signals.received() => Ok(()),
-    };
+    let printed = printing.await;
     source.close(printed).await?;
     Ok(signals.consumer_exit_code())
 }

@@ -70,15 +70,30 @@ impl<'a> Printer<'a> {
         Some(self.printed) == self.arguments.max_messages
     }
 
-    /// Prints the matching records up to the limit, and returns how many records it has examined.
-    pub async fn print(&mut self, records: &[(ConsumerRecord, Status)]) -> Result<usize, Failure> {
-        let scanned_before = self.scanned;
-        let has_headers = records.iter().any(|(record, _)| !record.headers.is_empty());
-        let mut output = Vec::new();
+    /// Prints the matching records up to the limit.
+    pub async fn print(&mut self, mut records: &[(ConsumerRecord, Status)]) -> Result<(), Failure> {
+        while !records.is_empty() && !self.is_done() {
+            let (output, examined) = self.format(records).await?;
+            write_out(&output)?;
+            records = &records[examined..];
+        }
+        let Printer { scanned, printed, offsets_left, .. } = *self;
+        if offsets_left > 0 {
+            self.progress.show(|| format!("Read {scanned} records, printed {printed}, up to {offsets_left} to go"));
+        }
+        Ok(())
+    }
+
+    /// Formats the matching records, up to the limit or until the output is large. Returns the output, and how many
+    /// records it has examined.
+    pub async fn format(&mut self, records: &[(ConsumerRecord, Status)]) -> Result<(Vec<u8>, usize), Failure> {
+        let has_headers = self.printed == 0 && records.iter().any(|(record, _)| !record.headers.is_empty());
+        let (mut output, mut examined) = (Vec::new(), 0);
         for (record, status) in records {
-            if self.is_done() {
+            if self.is_done() || output.len() >= OUTPUT_BYTES {
                 break;
             }
+            examined += 1;
             if let Some(latest) = &mut self.latest
                 && !latest.admit(record)?
             {
@@ -93,23 +108,11 @@ impl<'a> Printer<'a> {
             if self.arguments.filter.as_ref().is_none_or(|filter| matches(filter, &decoded, self.scanned)) {
                 self.append(&decoded, has_headers, &mut output);
             }
-            if output.len() >= OUTPUT_BYTES {
-                self.write(&std::mem::take(&mut output))?;
-            }
         }
-        self.write(&output)?;
-        let Printer { scanned, printed, offsets_left, .. } = *self;
-        if offsets_left > 0 {
-            self.progress.show(|| format!("Read {scanned} records, printed {printed}, up to {offsets_left} to go"));
-        }
-        Ok(self.scanned - scanned_before)
-    }
-
-    fn write(&mut self, output: &[u8]) -> Result<(), Failure> {
         if self.is_terminal && !output.is_empty() {
             self.progress.clear();
         }
-        write_out(output)
+        Ok((output, examined))
     }
 
     fn append(&mut self, record: &DecodedRecord<'_>, has_headers: bool, output: &mut Vec<u8>) {

@@ -8,6 +8,7 @@ use futures::StreamExt;
 use raftsman_cli_support::dialog::{Format, printable};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
+use raftsman_cli_support::visibility::check_all_groups_visible;
 use raftsman_client::any_group::{self, Group, Kind};
 use raftsman_client::group_lag::{
     ConsumerLag, GroupLags, LagBounds, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls,
@@ -180,9 +181,12 @@ impl Survey {
         if !uncommitted.is_empty() {
             let records: i64 = uncommitted.iter().map(|(_, records)| records).sum();
             let partitions = listed(uncommitted.iter().map(|(at, _)| at), 5);
+            let remedy = match group.described.members.is_empty() {
+                true => " If the group no longer reads a topic, remove it with `raftsman groups delete-offsets`.",
+                false => "",
+            };
             complain!(
-                "Group {name} has no committed offset in {partitions}, so its lag there is between 0 and {records}. \
-                 If the group no longer reads a topic, remove it with `raftsman groups delete-offsets`."
+                "Group {name} has no committed offset in {partitions}, so its lag there is between 0 and {records}.{remedy}"
             );
         }
         if group.coverage.has_hidden_topics {
@@ -256,6 +260,7 @@ pub async fn list(client: &Client, check: StallCheck, format: Format) -> Result<
     survey.conclude()?;
     check_all_listed(client).await?;
     if check.check_stalls {
+        check_all_groups_visible(client).await?;
         check_all_described(client, &listings, &survey.groups).await?;
     }
     match survey.completeness {

@@ -93,6 +93,19 @@ impl Client {
         })
     }
 
+    /// Whether the user has Describe on the cluster, with which brokers list all groups.
+    ///
+    /// # Errors
+    /// No server responded.
+    pub async fn may_describe_cluster(&self) -> Result<bool, ClientError> {
+        const DESCRIBE: i32 = 1 << 8;
+        let request = DescribeClusterRequest { include_cluster_authorized_operations: true, ..Default::default() };
+        let ask = async || self.any_connection().await?.request(&request, DESCRIBE_CLUSTER_VERSION).await;
+        let response = self.retried("describing the cluster", ask).await?;
+        check(response.error_code, response.error_message.as_deref(), || "describing the cluster".to_owned())?;
+        Ok(response.cluster_authorized_operations & DESCRIBE != 0)
+    }
+
     pub(super) async fn request_cluster(&self) -> Result<DescribeClusterResponse, ClientError> {
         let connection = self.any_connection().await?;
         let version = connection.version_of::<DescribeClusterRequest>(DESCRIBE_CLUSTER_VERSION)?;

@@ -43,7 +43,7 @@ pub struct GroupDescription {
     pub members: Vec<GroupMember>,
     /// The topics that the members subscribe to, or last did. Only Raftsman reports them, for consumer groups.
     pub last_subscription: Vec<String>,
-    /// Whether `last_subscription` omits topics that the user may not describe.
+    /// Whether the group subscribes to, or has offsets in, topics that the user may not describe.
     pub has_hidden_topics: bool,
 }
 

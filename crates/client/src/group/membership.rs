@@ -53,6 +53,8 @@ pub struct Membership {
     assigned_counts: BTreeMap<Arc<str>, i32>,
     coordinator: Coordinator,
     heartbeat_at: Instant,
+    /// Whether a heartbeat has shown that the member has to join again.
+    must_rejoin: bool,
 }
 
 impl Membership {
@@ -69,6 +71,7 @@ impl Membership {
             assigned_counts: BTreeMap::new(),
             coordinator,
             heartbeat_at: Instant::now(),
+            must_rejoin: false,
         }
     }
 
@@ -86,6 +89,7 @@ impl Membership {
             };
             match joined {
                 Ok(partitions) => {
+                    self.must_rejoin = false;
                     self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
                     return Ok(partitions);
                 }
@@ -188,32 +192,36 @@ impl Membership {
 
     /// Sends a heartbeat if one is due. Returns false if the member has to join again.
     pub async fn heartbeat(&mut self, topics: &[Arc<str>]) -> Result<bool, ClientError> {
-        if self.has_unassigned_partitions().await {
-            return Ok(false);
+        if !self.must_rejoin && Instant::now() >= self.heartbeat_at {
+            self.keep_session(topics).await?;
         }
-        if Instant::now() < self.heartbeat_at {
-            return Ok(true);
-        }
+        Ok(!self.must_rejoin && !self.has_unassigned_partitions().await)
+    }
+
+    pub(super) fn until_heartbeat(&self) -> Duration {
+        self.heartbeat_at.saturating_duration_since(Instant::now())
+    }
+
+    /// Sends a heartbeat, which also keeps the session of a member that has to join again.
+    pub(super) async fn keep_session(&mut self, topics: &[Arc<str>]) -> Result<(), ClientError> {
         let result = match self.options.protocol {
             GroupProtocol::Classic(_) => self.send_heartbeat().await.map(|()| true),
             GroupProtocol::Consumer(_) => self.send_consumer_heartbeat(topics).await,
         };
+        self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
         match result {
-            Ok(is_unchanged) => {
-                self.heartbeat_at = Instant::now() + self.options.heartbeat_interval;
-                Ok(is_unchanged)
-            }
+            Ok(is_unchanged) => self.must_rejoin |= !is_unchanged,
             Err(error) if needs_rejoin(&error) => {
                 self.handle_error(&error);
-                Ok(false)
+                self.must_rejoin = true;
             }
+            // The coordinator is moving. The new one knows this member, so nothing is lost.
             Err(error) if self.handle_error(&error) => {
-                // The coordinator is moving. The new one knows this member, so nothing is lost.
                 self.heartbeat_at = Instant::now() + self.client.options().max_retry_backoff;
-                Ok(true)
             }
-            Err(error) => Err(error),
+            Err(error) => return Err(error),
         }
+        Ok(())
     }
 
     /// Whether partitions were added since this member made the assignment. Only the leader of a

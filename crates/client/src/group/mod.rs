@@ -7,7 +7,8 @@ mod membership;
 mod offsets;
 mod options;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +21,7 @@ pub use options::{GroupOptions, GroupProtocol};
 use crate::{Client, ClientError, Consumer, ConsumerOptions, ConsumerRecord, GroupMetadata, OffsetReset, StartAt};
 pub use membership::Membership;
 pub(crate) use membership::decode_assignment;
+use offsets::Position;
 
 /// Can withhold a commit, if the processed records may not have reached their destination.
 pub trait CommitGuard: std::fmt::Debug + Send + Sync {
@@ -40,8 +42,10 @@ pub struct GroupConsumer {
     /// The consumer for the current assignment; `None` during a rebalance.
     consumer: Option<Consumer>,
     partitions: Vec<TopicPartition>,
+    /// The fetched records that exceeded `max_poll_records`.
+    fetched: VecDeque<ConsumerRecord>,
     /// For each partition, the offset after the last processed record.
-    positions: BTreeMap<TopicPartition, i64>,
+    positions: BTreeMap<TopicPartition, Position>,
     committed: BTreeMap<TopicPartition, i64>,
     commit_at: Instant,
     guard: Option<Arc<dyn CommitGuard>>,
@@ -66,6 +70,7 @@ impl GroupConsumer {
             membership,
             consumer: None,
             partitions: Vec::new(),
+            fetched: VecDeque::new(),
             positions: BTreeMap::new(),
             committed: BTreeMap::new(),
             commit_at,
@@ -90,9 +95,13 @@ impl GroupConsumer {
                 self.maintain_membership().await?;
                 let Some(consumer) = self.consumer.as_mut() else { continue };
                 let left = until.saturating_duration_since(Instant::now());
-                let records = consumer.poll(left.min(self.options.heartbeat_interval)).await?;
-                if !records.is_empty() || Instant::now() >= until {
-                    return Ok(records);
+                if self.fetched.is_empty() {
+                    self.fetched = consumer.poll(left.min(self.options.heartbeat_interval)).await?.into();
+                }
+                if self.fetched.len() > self.options.max_poll_records {
+                    return Ok(self.fetched.drain(..self.options.max_poll_records).collect());
+                } else if !self.fetched.is_empty() || Instant::now() >= until {
+                    return Ok(std::mem::take(&mut self.fetched).into());
                 }
             }
         })
@@ -126,7 +135,28 @@ impl GroupConsumer {
 
     /// Marks a record as processed, so that its offset can be committed.
     pub fn processed(&mut self, record: &ConsumerRecord) {
-        self.positions.insert(crate::consumer::at(&record.topic, record.partition), record.offset + 1);
+        let position = Position { offset: record.offset + 1, leader_epoch: record.leader_epoch };
+        self.positions.insert(crate::consumer::at(&record.topic, record.partition), position);
+    }
+
+    /// Sends heartbeats while `work` runs, like the heartbeat thread of Kafka's consumer. A rebalance waits for the
+    /// work. The member leaves the group if the work takes longer than the rebalance timeout.
+    ///
+    /// # Errors
+    /// A non-retriable error occurred.
+    pub async fn keep_alive<T>(&mut self, work: impl Future<Output = T>) -> Result<T, ClientError> {
+        let (mut work, began) = (pin!(work), Instant::now());
+        while self.membership.generation_id >= 0 {
+            if let Ok(output) = timeout(self.membership.until_heartbeat(), &mut work).await {
+                return Ok(output);
+            }
+            if began.elapsed() >= self.options.rebalance_timeout {
+                self.membership.leave().await;
+                break;
+            }
+            self.membership.keep_session(&self.topics).await?;
+        }
+        Ok(work.await)
     }
 
     /// Commits if due, and then joins or sends a heartbeat.
@@ -203,6 +233,7 @@ impl GroupConsumer {
         consumer.assign(assignment).await?;
         self.consumer = Some(consumer);
         self.partitions = partitions;
+        self.fetched.clear();
         self.positions.clear();
         self.committed = committed;
         Ok(())
@@ -220,44 +251,26 @@ impl GroupConsumer {
             // owner would skip the records written since.
             if self.options.auto_commit && self.consumer_options.offset_reset != OffsetReset::Earliest {
                 for (at, start) in self.consumer.iter().flat_map(Consumer::starts) {
-                    self.positions.entry(at).or_insert(start);
+                    self.positions.entry(at).or_insert(start.into());
                 }
             }
-            let changed: BTreeMap<TopicPartition, i64> = self
-                .positions
-                .iter()
-                .filter(|(at, offset)| self.committed.get(at) != Some(offset))
-                .map(|(at, offset)| (at.clone(), *offset))
-                .collect();
+            let mut changed = self.positions.clone();
+            changed.retain(|at, position| self.committed.get(at) != Some(&position.offset));
             if changed.is_empty() {
                 return Ok(());
             }
-            if !self.is_commit_admitted().await? {
+            if let Some(guard) = self.guard.clone()
+                && !self.keep_alive(guard.admits_commit()).await?
+            {
                 return Ok(());
             }
             let is_stored = self.membership.commit_offsets(&changed).await?;
             self.guard.iter().for_each(|guard| guard.note_commit(is_stored));
             if is_stored {
-                self.committed.extend(changed);
+                self.committed.extend(changed.into_iter().map(|(at, position)| (at, position.offset)));
             }
             Ok(())
         })
-    }
-
-    /// Keeps the session alive while the guard waits. A rebalance ends the wait, because the other members need this one.
-    async fn is_commit_admitted(&mut self) -> Result<bool, ClientError> {
-        let Some(guard) = self.guard.clone() else { return Ok(true) };
-        let mut verdict = guard.admits_commit();
-        loop {
-            if let Ok(is_admitted) = timeout(self.options.heartbeat_interval, &mut verdict).await {
-                return Ok(is_admitted);
-            }
-            if !self.membership.heartbeat(&self.topics).await? {
-                guard.note_commit(false);
-                self.consumer = None;
-                return Ok(false);
-            }
-        }
     }
 
     /// Commits and leaves the group, so that the other members get the partitions immediately.

@@ -23,6 +23,19 @@ const CLASSIC_COMMIT_VERSION: i16 = 8;
 /// The last version with topic names.
 const OFFSET_COMMIT_VERSION: i16 = 9;
 
+/// The offset after a record, with the record's leader epoch, by which brokers detect a truncated log.
+#[derive(Debug, Clone, Copy)]
+pub struct Position {
+    pub offset: i64,
+    pub leader_epoch: i32,
+}
+
+impl From<i64> for Position {
+    fn from(offset: i64) -> Position {
+        Position { offset, leader_epoch: -1 }
+    }
+}
+
 impl Membership {
     /// The group's committed offsets of these partitions. Partitions without one are absent.
     pub async fn fetch_offsets(
@@ -77,13 +90,17 @@ impl Membership {
     }
 
     /// Commits offsets. Returns false if a rebalance or the member's removal invalidated the commit.
-    pub async fn commit_offsets(&mut self, offsets: &BTreeMap<TopicPartition, i64>) -> Result<bool, ClientError> {
+    pub async fn commit_offsets(
+        &mut self,
+        offsets: &BTreeMap<TopicPartition, impl Into<Position> + Copy>,
+    ) -> Result<bool, ClientError> {
         let mut topics: BTreeMap<&Arc<str>, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
-        for (at, offset) in offsets {
+        for (at, position) in offsets {
+            let Position { offset, leader_epoch } = (*position).into();
             topics.entry(&at.topic).or_default().push(OffsetCommitRequestPartition {
                 partition_index: at.partition,
-                committed_offset: *offset,
-                committed_leader_epoch: -1,
+                committed_offset: offset,
+                committed_leader_epoch: leader_epoch,
                 committed_metadata: Some(Str::from("")),
                 ..OffsetCommitRequestPartition::default()
             });

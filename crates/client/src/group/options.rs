@@ -29,6 +29,8 @@ pub struct GroupOptions {
     pub auto_commit: bool,
     /// How often offsets are committed automatically (`auto.commit.interval.ms`).
     pub auto_commit_interval: Duration,
+    /// How many records a poll returns at most (`max.poll.records`). Commits and rebalances happen between polls.
+    pub max_poll_records: usize,
 }
 
 impl Default for GroupOptions {
@@ -42,6 +44,7 @@ impl Default for GroupOptions {
             rebalance_timeout: Duration::from_secs(300),
             auto_commit: true,
             auto_commit_interval: Duration::from_secs(5),
+            max_poll_records: usize::MAX,
         }
     }
 }

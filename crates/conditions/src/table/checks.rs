@@ -27,10 +27,15 @@ kinds! {
         page: "recovery#suspended-deletion",
         category: "deletion",
     }
+    PERMISSION_DENIED = Problem "permission-denied" "Missing permissions hide a part of the cluster" {
+        line: Labelled("Permission denied"),
+        remedy: "Allow `Describe` on the cluster and all topics, or check one node with `--server-only`",
+        page: "monitoring#health-checks",
+        category: "unchecked",
+    }
     HIDDEN = Unknown "hidden" "Not everything was checked" {
         line: Advice,
-        remedy: "Allow `Describe` on the cluster and all topics, upgrade older nodes, and run the check where it reaches \
-                 all advertised addresses",
+        remedy: "Upgrade older nodes, and run the check with all permissions where it reaches all advertised addresses",
         page: "monitoring#health-checks",
     }
     NOT_CHECKED = Unknown "not-checked" "Some brokers cannot be reached from here" {

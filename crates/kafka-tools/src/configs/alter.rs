@@ -1,6 +1,7 @@
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::say;
-use raftsman_client::{Client, ConfigChange, ConfigResource};
+use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
+use raftsman_settings::ConfigKey;
 
 use super::entity::{Entity, EntityType};
 use super::quotas;
@@ -18,6 +19,9 @@ pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange
         if *entity_type == EntityType::BrokerLoggers {
             check_loggers(client, &resource, changes).await?;
         }
+        if kind == ResourceKind::Broker {
+            check_spelling(changes)?;
+        }
         client.alter_configs(&resource, changes).await?;
     } else {
         quotas::alter(client, entities, changes).await?;
@@ -25,6 +29,18 @@ pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange
     match name.is_empty() {
         true => say!("Completed updating default config for {} in the cluster.", entity_type.name()),
         false => say!("Completed updating config for {} {name}.", entity_type.singular()),
+    }
+    Ok(())
+}
+
+/// Brokers store unknown settings, because Kafka's plugins can have their own. Deleting one is always allowed.
+fn check_spelling(changes: &[ConfigChange]) -> Result<(), Failure> {
+    for change in changes {
+        if let ConfigChange::Set(name, _) = change
+            && let Some(known) = ConfigKey::similar_to(name).filter(|known| known != name)
+        {
+            return Err(Failure::Message(format!("{name} is no broker setting; did you mean {known}?")));
+        }
     }
     Ok(())
 }

@@ -94,18 +94,24 @@ impl Printer<'_> {
         let mut last_record = Instant::now();
         while self.count < most {
             let mut records = tokio::select! {
-                polled = self.source.poll(POLL) => polled?,
+                biased;
                 _ = &mut interrupted => return Ok(()),
+                polled = self.source.poll(POLL) => polled?,
             };
             records.truncate(usize::try_from(most - self.count).unwrap_or(usize::MAX));
             if !records.is_empty() {
                 let mut rest = records.as_slice();
                 while !rest.is_empty() {
-                    rest = tokio::select! {
+                    let (bytes, done, outcome) = tokio::select! {
                         biased;
-                        printed = self.print(rest) => &rest[printed?..],
+                        formatted = self.format(rest) => formatted,
                         _ = &mut interrupted => return Ok(()),
                     };
+                    self.source.write_out(bytes).await?;
+                    rest[..done].iter().for_each(|record| self.source.processed(record));
+                    self.count += done as u64;
+                    outcome?;
+                    rest = &rest[done..];
                 }
                 last_record = Instant::now();
                 continue;
@@ -123,9 +129,8 @@ impl Printer<'_> {
         Ok(())
     }
 
-    /// Prints records up to the first that cannot be formatted, or until the output is large, and
-    /// returns their number.
-    async fn print(&mut self, records: &[ConsumerRecord]) -> Result<usize, Failure> {
+    /// Formats records until one fails, or until the output is large. Returns the output and the number of its records.
+    async fn format(&mut self, records: &[ConsumerRecord]) -> (Vec<u8>, usize, Result<(), Failure>) {
         let (mut bytes, mut done, mut outcome) = (Vec::new(), 0, Ok(()));
         for record in records {
             outcome = self.formatter.prepare(record).await;
@@ -145,11 +150,6 @@ impl Printer<'_> {
                 break;
             }
         }
-        write_out(&bytes)?;
-        for record in &records[..done] {
-            self.source.processed(record);
-            self.count += 1;
-        }
-        outcome.map(|()| done)
+        (bytes, done, outcome)
     }
 }

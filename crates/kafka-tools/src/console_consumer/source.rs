@@ -13,6 +13,10 @@ use tokio::sync::watch;
 
 use super::arguments::ConsumerArguments;
 use super::subscription::{PartitionCounts, Subscription, missing};
+use super::write_out;
+
+/// The default of Kafka's consumer. A slow reader of the output delays a rebalance by that many records.
+const MAX_POLL_RECORDS: usize = 500;
 
 /// Where records come from.
 pub enum Source {
@@ -53,7 +57,10 @@ impl Source {
     ) -> Result<Source, Failure> {
         let options = properties.consumer_options()?;
         let is_member = arguments.partition.is_none() && properties.get("group.id").is_some();
-        let group = is_member.then(|| properties.group_options()).transpose()?;
+        let mut group = is_member.then(|| properties.group_options()).transpose()?;
+        if let Some(group) = &mut group {
+            group.max_poll_records = properties.number("max.poll.records")?.unwrap_or(MAX_POLL_RECORDS).max(1);
+        }
         let (subscription, read) = subscribe(&client, arguments, properties).await?;
         if let (Some(partition), Some((topic, count))) = (arguments.partition, read.first_key_value()) {
             if !(0..*count).contains(&partition) {
@@ -124,6 +131,13 @@ impl Source {
             Source::All(_, topics) => topics.partitions(),
             Source::Partitions(_, partitions) => partitions.clone(),
         }
+    }
+
+    /// Writes formatted records to standard output. A member keeps its session while a slow reader blocks the write.
+    pub async fn write_out(&mut self, bytes: Vec<u8>) -> Result<(), Failure> {
+        let Source::Group(group, ..) = self else { return write_out(&bytes) };
+        let written = group.keep_alive(tokio::task::spawn_blocking(move || write_out(&bytes))).await?;
+        written.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
     }
 
     /// Marks a record as printed. Only those are committed, once the reader of the output has taken them.

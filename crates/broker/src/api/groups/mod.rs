@@ -1,4 +1,6 @@
 use raftsman_coordinator::groups::StoredGroup;
+use std::collections::BTreeSet;
+
 use raftsman_metadata::features;
 use raftsman_protocol::Str;
 
@@ -34,13 +36,17 @@ pub(super) fn serves_streams_groups(state: &BrokerState) -> bool {
     state.config.groups.serves_streams_groups && features::serves_streams_groups(&state.metadata.load())
 }
 
-/// Returns the existing topics of a group's last subscription that the client may describe, and whether the
-/// subscription also has topics that the client may not describe.
+/// Returns the existing topics of a group's last subscription that the client may describe, and whether the group
+/// subscribes to, or has offsets in, a topic that the client may not describe.
 fn last_subscription(ctx: &Context, group_id: &str) -> (Vec<Str>, bool) {
-    let subscribed = ctx.state.coordinator.inspect_group(group_id, StoredGroup::subscribed_topics).flatten();
+    let topics = |group: &StoredGroup| {
+        let committed = BTreeSet::from_iter(group.offsets().map(|(topic, ..)| topic.clone()));
+        (group.subscribed_topics().unwrap_or_default(), committed)
+    };
+    let (subscribed, committed) = ctx.state.coordinator.inspect_group(group_id, topics).unwrap_or_default();
     let image = ctx.state.metadata.load();
-    let existing = subscribed.into_iter().flatten().filter(|topic| image.topic_by_name(topic).is_some());
-    let (visible, hidden): (Vec<Str>, Vec<Str>) =
+    let existing = subscribed.union(&committed).filter(|topic| image.topic_by_name(topic).is_some());
+    let (visible, hidden): (Vec<&Str>, Vec<&Str>) =
         existing.partition(|topic| ctx.permits(Operation::Describe, Resource::Topic(topic)));
-    (visible, !hidden.is_empty())
+    (visible.into_iter().filter(|topic| subscribed.contains(*topic)).cloned().collect(), !hidden.is_empty())
 }
