@@ -169,7 +169,7 @@ fn a_slow_reader_keeps_its_session_and_a_withheld_commit_is_reported() {
         &cluster,
         &[
             ("seq 8 | raftsman produce orders", 0, ""),
-            (&format!("{consume} | head -1"), 0, "will get the last records again"),
+            (&format!("{consume} | head -1"), 0, "gets some records again"),
             (&format!("{consume} | while read line; do sleep 1; done"), 0, ""),
             ("raftsman groups describe g --json", 0, r#""lag":0"#),
         ],
@@ -193,6 +193,15 @@ fn a_reader_that_blocks_the_output_gets_each_record_once_also_if_a_member_joins(
         kill $second; wait; sort first second | cmp - numbers",
         member("two", 400)
     );
+    // The member leaves while it is blocked. It must neither undo the reset nor hide the repeats.
+    let removed = format!(
+        "rm began; raftsman groups reset three -t orders --to 2000
+        ({} -X max.poll.interval.ms=1000 || touch failed) | (read first; touch began; until [ -e reset ]; do sleep 0.1; done; cat) > third &
+        until [ -e began ]; do sleep 0.1; done
+        until raftsman groups reset three --to start; do sleep 0.5; done
+        touch reset; wait; test -e failed; grep -x '0*1' third | cut -c1-4 | sed 's/.*/[&]/'",
+        member("three", 600)
+    );
     check(
         &cluster,
         &[
@@ -201,6 +210,7 @@ fn a_reader_that_blocks_the_output_gets_each_record_once_also_if_a_member_joins(
             ("raftsman groups describe one --json", 0, r#""lag":0"#),
             ("raftsman groups describe tool --json", 0, r#""lag":0"#),
             (&joined, 0, ""),
+            (&removed, 0, "[0000]"),
         ],
     );
 }
@@ -210,6 +220,7 @@ fn a_misspelled_broker_setting_is_rejected() {
     let alter = "raftsman kafka-configs --alter --broker-defaults --add-config";
     let steps = [
         (&*format!("{alter} log.retension.ms=-1"), 1, "did you mean log.retention.ms"),
+        (&*format!("{alter} retention.ms=-1"), 1, "a setting of topics"),
         (&*format!("{alter} log.retention.ms=-1,my.plugin.setting=1"), 0, "Completed"),
     ];
     check(&start(""), &steps);

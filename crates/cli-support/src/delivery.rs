@@ -1,7 +1,7 @@
 //! Finds out whether the program behind standard output has received what was written, before a consumer commits it.
 
 use std::io::stdout;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -32,7 +32,7 @@ pub enum Undelivered {
 
 impl From<Undelivered> for Failure {
     fn from(why: Undelivered) -> Failure {
-        Failure::Message(format!("the group will get the last records again, because {why}"))
+        Failure::Message(format!("the group gets some records again, because {why}"))
     }
 }
 
@@ -75,17 +75,20 @@ pub async fn wait_for_delivery(is_single_record: bool) -> Result<(), Undelivered
 #[derive(Debug)]
 pub struct OutputGuard {
     is_single_record: bool,
+    /// Why the last commit was withheld.
     withheld: Mutex<Option<Undelivered>>,
+    /// The first reason for which the group gets records again.
+    repeated: OnceLock<Undelivered>,
 }
 
 impl OutputGuard {
     pub fn new(is_single_record: bool) -> OutputGuard {
-        OutputGuard { is_single_record, withheld: Mutex::default() }
+        OutputGuard { is_single_record, withheld: Mutex::default(), repeated: OnceLock::new() }
     }
 
-    /// Fails if the last commit was not stored.
+    /// Fails if records that were written have stayed uncommitted.
     pub fn outcome(&self) -> Result<(), Undelivered> {
-        self.withheld().map_or(Ok(()), Err)
+        self.repeated.get().copied().map_or(Ok(()), Err)
     }
 
     fn withheld(&self) -> MutexGuard<'_, Option<Undelivered>> {
@@ -102,7 +105,7 @@ impl CommitGuard for OutputGuard {
         })
     }
 
-    fn note_commit(&self, is_stored: bool) {
-        *self.withheld() = (!is_stored).then_some(Undelivered::GroupChanged);
+    fn note_uncommitted(&self) {
+        self.repeated.get_or_init(|| self.withheld().unwrap_or(Undelivered::GroupChanged));
     }
 }

@@ -34,8 +34,8 @@ pub struct BalanceArguments {
     /// Print the moves as a file for kafka-reassign-partitions.
     #[arg(long)]
     json: bool,
-    /// Cancel all ongoing reassignments, including those of other tools, and remove the throttles
-    /// of individual replicas.
+    /// Cancel all ongoing reassignments, including those of other tools, and undo the throttles of
+    /// `balance`. If it has none, remove all throttles of individual replicas.
     #[arg(long)]
     cancel: bool,
 }

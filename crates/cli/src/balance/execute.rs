@@ -35,10 +35,9 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
-    let (mut plans, mut throttles) = (1, Throttles::open(client).await?);
+    let (mut plans, mut throttles) = (1, Throttles::open(client, false).await?);
     let has_leftovers = !throttles.is_empty();
-    let mut others = limits::throttled_followers(client).await?;
-    others.retain(|topic, followers| !throttles.covers(topic, followers));
+    let others = throttles.other_topics(client).await?;
     while !interrupt.is_asked() && (!planned.moves.is_empty() || !survey.moving.is_empty()) {
         say!("");
         let mut run = PlanExecution::new(client, &survey, &planned);
@@ -74,12 +73,19 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     if has_leftovers {
         say!("\nThe throttles of the earlier moves are removed.");
     }
-    if !others.is_empty() {
-        say!("\nOther throttles of {} are kept. `raftsman balance --cancel` removes them.", listed(others.keys(), 5));
-    }
+    name_kept_throttles(&others);
     let code = finish(&survey, &planned, arguments, servers);
     drain::warn_of_votes(client, &arguments.drain, servers).await;
     Ok(code)
+}
+
+fn name_kept_throttles(topics: &[String]) {
+    if !topics.is_empty() {
+        say!(
+            "\nOther throttles of {} are kept. A further `raftsman balance --cancel` removes them.",
+            listed(topics, 5)
+        );
+    }
 }
 
 /// Prints the resulting state of the cluster, and how to remove the drained brokers from it.
@@ -135,9 +141,12 @@ pub async fn cancel(client: &Client, servers: &str) -> Result<ExitCode, Failure>
             count(left, "move")
         )));
     }
-    let throttles = Throttles::open(client).await?;
-    throttles.undo(client).await?;
-    if !throttles.is_empty() || limits::remove_leftovers(client).await? {
+    let throttles = Throttles::open(client, true).await?;
+    if !throttles.is_empty() {
+        throttles.undo(client).await?;
+        say!("The throttles of `raftsman balance` are removed.");
+        name_kept_throttles(&throttles.other_topics(client).await?);
+    } else if limits::remove_leftovers(client).await? {
         say!("The limits for moving replicas are removed.");
     }
     drain::name_cordoned(client, servers).await;

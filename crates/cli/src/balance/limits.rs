@@ -44,8 +44,10 @@ struct Rate {
 }
 
 impl Throttles {
-    pub async fn open(client: &Client) -> Result<Throttles, Failure> {
-        let (log, changes) = UndoLog::open(&client.describe_cluster().await?.cluster_id)?;
+    /// Takes over the throttles of a killed command, and with `from_running` also those of a running one.
+    pub async fn open(client: &Client, from_running: bool) -> Result<Throttles, Failure> {
+        let log = UndoLog::open(&client.describe_cluster().await?.cluster_id);
+        let changes = if log.is_own() || from_running { log.read()? } else { Changes::default() };
         Ok(Throttles { changes, log })
     }
 
@@ -128,10 +130,16 @@ impl Throttles {
         self.log.clear()
     }
 
-    /// Whether these changes have throttled all these followers of the topic.
-    pub fn covers(&self, topic: &str, followers: &[String]) -> bool {
-        let added = self.changes.replicas.get(topic).and_then(|lists| lists.get(FOLLOWERS));
-        added.is_some_and(|added| followers.iter().all(|follower| added.contains(follower)))
+    /// The topics that throttle individual followers, as reassignments do, apart from these changes.
+    pub async fn other_topics(&self, client: &Client) -> Result<Vec<String>, Failure> {
+        let metadata = client.describe_topics(None).await?;
+        let mut settings = settings_of(client, &Vec::from_iter(metadata.topics.keys().map(|name| &**name))).await?;
+        settings.retain(|topic, entries| {
+            let added = self.changes.replicas.get(*topic).and_then(|lists| lists.get(FOLLOWERS));
+            let followers = listed(Some(entries), FOLLOWERS);
+            !is_for_all(&followers) && followers.iter().any(|follower| added.is_none_or(|it| !it.contains(follower)))
+        });
+        Ok(settings.into_keys().map(str::to_owned).collect())
     }
 }
 
@@ -144,14 +152,6 @@ impl Rate {
 /// The value that is set for this very broker.
 fn own_value(entries: &[ConfigEntry], name: &str) -> Option<String> {
     entries.iter().find(|it| it.name == name && it.source == ConfigSource::BROKER)?.value.clone()
-}
-
-/// The topics that throttle individual followers, as reassignments do, with those followers as `partition:broker`.
-pub async fn throttled_followers(client: &Client) -> Result<BTreeMap<String, Vec<String>>, Failure> {
-    let metadata = client.describe_topics(None).await?;
-    let settings = settings_of(client, &Vec::from_iter(metadata.topics.keys().map(|name| &**name))).await?;
-    let lists = settings.iter().map(|(topic, entries)| ((*topic).to_owned(), listed(Some(entries), FOLLOWERS)));
-    Ok(lists.filter(|(_, followers)| !followers.is_empty() && !is_for_all(followers)).collect())
 }
 
 /// The replicas in one of a topic's lists.

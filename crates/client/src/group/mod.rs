@@ -28,8 +28,8 @@ pub trait CommitGuard: std::fmt::Debug + Send + Sync {
     /// Whether all records that were marked as processed may be committed now.
     fn admits_commit(&self) -> BoxFuture<'_, bool>;
 
-    /// Tells whether the group has stored the commit that was admitted.
-    fn note_commit(&self, is_stored: bool);
+    /// Tells that the member gives up its partitions without having committed all processed records.
+    fn note_uncommitted(&self);
 }
 
 #[derive(Debug)]
@@ -186,6 +186,7 @@ impl GroupConsumer {
     async fn stop_reading(&mut self) -> Result<(), ClientError> {
         if self.options.auto_commit {
             self.commit().await?;
+            self.guard.iter().filter(|_| !self.uncommitted().is_empty()).for_each(|guard| guard.note_uncommitted());
         }
         self.consumer = None;
         Ok(())
@@ -254,8 +255,7 @@ impl GroupConsumer {
                     self.positions.entry(at).or_insert(start.into());
                 }
             }
-            let mut changed = self.positions.clone();
-            changed.retain(|at, position| self.committed.get(at) != Some(&position.offset));
+            let changed = self.uncommitted();
             if changed.is_empty() {
                 return Ok(());
             }
@@ -264,13 +264,18 @@ impl GroupConsumer {
             {
                 return Ok(());
             }
-            let is_stored = self.membership.commit_offsets(&changed).await?;
-            self.guard.iter().for_each(|guard| guard.note_commit(is_stored));
-            if is_stored {
+            // An empty group would accept the commit of a removed member, although others may have moved its offsets.
+            if self.membership.generation_id >= 0 && self.membership.commit_offsets(&changed).await? {
                 self.committed.extend(changed.into_iter().map(|(at, position)| (at, position.offset)));
             }
             Ok(())
         })
+    }
+
+    fn uncommitted(&self) -> BTreeMap<TopicPartition, Position> {
+        let mut changed = self.positions.clone();
+        changed.retain(|at, position| self.committed.get(at) != Some(&position.offset));
+        changed
     }
 
     /// Commits and leaves the group, so that the other members get the partitions immediately.
@@ -279,9 +284,7 @@ impl GroupConsumer {
     /// The commit failed. The group then removes the member after the session timeout.
     pub fn close(mut self) -> BoxFuture<'static, Result<(), ClientError>> {
         Box::pin(async move {
-            if self.options.auto_commit {
-                self.commit().await?;
-            }
+            self.stop_reading().await?;
             self.membership.leave().await;
             Ok(())
         })

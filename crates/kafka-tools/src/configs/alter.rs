@@ -1,7 +1,7 @@
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::say;
 use raftsman_client::{Client, ConfigChange, ConfigResource, ResourceKind};
-use raftsman_settings::ConfigKey;
+use raftsman_settings::{ConfigKey, TopicConfig};
 
 use super::entity::{Entity, EntityType};
 use super::quotas;
@@ -36,11 +36,15 @@ pub async fn alter(client: &Client, entities: &[Entity], changes: &[ConfigChange
 /// Brokers store unknown settings, because Kafka's plugins can have their own. Deleting one is always allowed.
 fn check_spelling(changes: &[ConfigChange]) -> Result<(), Failure> {
     for change in changes {
-        if let ConfigChange::Set(name, _) = change
-            && let Some(known) = ConfigKey::similar_to(name).filter(|known| known != name)
-        {
-            return Err(Failure::Message(format!("{name} is no broker setting; did you mean {known}?")));
-        }
+        let ConfigChange::Set(name, _) = change else { continue };
+        let similar = ConfigKey::similar_to(&name.to_ascii_lowercase());
+        let why = match similar {
+            Some(known) if known == name => continue,
+            Some(known) => format!("did you mean {known}?"),
+            None if TopicConfig::KEYS.iter().any(|key| key.name == name) => "it is a setting of topics".to_owned(),
+            None => continue,
+        };
+        return Err(Failure::Message(format!("{name} is no broker setting; {why}")));
     }
     Ok(())
 }
