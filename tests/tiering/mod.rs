@@ -5,6 +5,7 @@ pub mod azurite;
 mod consumers;
 mod expiry;
 mod failover;
+mod gcs;
 mod outage;
 mod records;
 mod rig;

@@ -54,7 +54,9 @@ pub(crate) fn store(
             builder.build().map(boxed)
         }
         Cloud::Gcs => {
-            sources.gcs(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
+            // Regional endpoints do not serve batches.
+            let builder = sources.gcs(name)?.with_disable_bulk_delete(true);
+            builder.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
         }
         Cloud::Azure => {
             sources.azure(name)?.with_retry(retries()).with_http_connector(Connector::new(config)?).build().map(boxed)
