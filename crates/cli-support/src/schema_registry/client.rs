@@ -216,6 +216,16 @@ impl RegistryClient {
         whole(&self.servers.ask(&format!("/subjects/{}", encoded(subject)), Some(&schema.to_json())).await?, "version")
     }
 
+    /// Like [`version_of`](Self::version_of), but `None` unless this very subject has the schema. Registries also
+    /// search other contexts.
+    pub async fn own_version_of(&self, subject: &Subject, schema: &Definition) -> Result<Option<i32>, RegistryError> {
+        match self.servers.ask(&format!("/subjects/{}", encoded(subject)), Some(&schema.to_json())).await {
+            Ok(found) if found["subject"] == subject.as_str() => whole(&found, "version").map(Some),
+            Err(error) if !error.is_missing() => Err(error),
+            _ => Ok(None),
+        }
+    }
+
     /// Deletes a version, or else all of them. A permanent deletion must follow a soft one.
     pub async fn delete(
         &self,

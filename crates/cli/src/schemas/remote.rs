@@ -250,15 +250,15 @@ impl<'a> Destination<'a> {
             let (subject, references) = (self.subject.resolve(&name), references_of(&text, &available));
             let schema = Definition { format: Format::Protobuf, text, references, metadata: Value::Null };
             // An unchanged import needs no permission to write.
-            let version = match self.client.version_of(&subject, &schema).await {
-                Err(error) if error.is_missing() => {
+            let version = match self.client.own_version_of(&subject, &schema).await? {
+                Some(version) => version,
+                None => {
                     let registered = self.client.register(&subject, &schema, false).await;
                     if unless_rejected(Path::new(&name), registered, output)?.is_none() {
                         return Ok(false);
                     }
                     self.client.version_of(&subject, &schema).await?
                 }
-                version => version?,
             };
             complain!("The import {name} is version {version} of {subject}.");
             available.push(Reference { subject: name.clone(), name, version });
@@ -271,7 +271,7 @@ impl<'a> Destination<'a> {
     pub async fn register(&self, path: &Path, normalize: bool, output: Output) -> Result<bool, Failure> {
         let Ok(schema) = self.read(path)?.inspect_err(|why| reject(path, why, output)) else { return Ok(false) };
         // A user who may write a subject need not be allowed to read it.
-        let known = self.client.version_of(self.subject, &schema).await.ok();
+        let known = self.client.own_version_of(self.subject, &schema).await.ok().flatten();
         let Some(id) = unless_rejected(path, self.client.register(self.subject, &schema, normalize).await, output)?
         else {
             return Ok(false);

@@ -53,8 +53,8 @@ pub async fn delete(client: &RegistryClient, arguments: &Delete, output: Output)
                 "--permanent needs a version's number, because `latest` skips the versions that are deleted already";
             return Err(Failure::Usage(why.to_owned()));
         }
-        let Some((latest, ..)) = unless_missing(client.version(subject, LATEST).await)? else { return Ok(false) };
-        number = Some(latest);
+        let Some(numbers) = unless_missing(client.versions(subject).await)? else { return Ok(false) };
+        number = numbers.into_iter().max().or(number);
     }
     let what = number.map_or_else(|| format!("subject {subject}"), |number| format!("version {number} of {subject}"));
     confirm(*yes, &format!("{}Delete {what}", if *permanent { "Its records become unreadable. " } else { "" }))?;

@@ -146,6 +146,12 @@ impl Registry {
             .or_else(|| self.uses(id, Some(&near.context())).find(visible))
     }
 
+    /// For a subject of the default context, the subjects of the same name in the other contexts.
+    pub(super) fn in_other_contexts(&self, subject: &Subject) -> impl Iterator<Item = Subject> {
+        let contexts = self.contexts.iter().filter(|it| subject.in_default_context() && !it.in_default_context());
+        contexts.map(|context| context.resolve(subject.name())).filter(|it| self.versions(it).next().is_some())
+    }
+
     /// Whether [`find`](Self::find) has to guess the context, because `near` does not have the id.
     /// A state that is behind may then find another schema than the leader's.
     pub fn guesses_context(&self, id: SchemaId, near: &Subject) -> bool {

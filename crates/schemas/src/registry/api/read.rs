@@ -51,7 +51,9 @@ impl<'a> Call<'a> {
                 let number = |it: &Version| if it.deleted && deleted_as_negative { -it.number } else { it.number };
                 list(registry.versions(subject).filter(|it| filter.passes(it.deleted)).map(number), page)
             }
-            Read::Version { number, filter, view } => self.show_version(self.version(number, filter)?, view),
+            Read::Version { number, filter, view } => {
+                self.show_with_guid(self.in_any_context(|call| call.version(number, filter))?, view)
+            }
             Read::ReferencedBy { filter, number, page } => {
                 let referrers = registry.referring_to(self.version(number, Filter::All)?);
                 list(self.visible_ids(referrers.filter(|it| filter.passes(it.deleted))), page)
@@ -60,9 +62,11 @@ impl<'a> Call<'a> {
                 self.require_subject(filter)?;
                 let has = |it: &Version| properties.iter().all(|(k, v)| it.content.contract.property(k) == Some(v));
                 let found = registry.versions(subject).rfind(|it| filter.passes(it.deleted) && has(it));
-                self.show_version(found.ok_or(Rejection::NoSchema)?, view)
+                self.show_with_guid(found.ok_or(Rejection::NoSchema)?, view)
             }
-            Read::Lookup { ref submission, filter, view } => self.show_version(self.look_up(submission, filter)?, view),
+            Read::Lookup { ref submission, filter, view } => {
+                self.show_version(self.in_any_context(|call| call.look_up(submission, filter))?, view)
+            }
             Read::Compatibility { ref submission, number, verbose } => {
                 let messages = self.test_compatibility(submission, number)?;
                 ok(object([
@@ -82,6 +86,21 @@ impl<'a> Call<'a> {
                 ok(json!({"mode": mode.name()}))
             }
         }
+    }
+
+    /// If the default context has no match, the first other context with a match counts, as in Confluent's registry.
+    fn in_any_context(&self, find: impl Fn(&Self) -> Result<&'a Version, Rejection>) -> Result<&'a Version, Rejection> {
+        find(self).or_else(|rejection| {
+            let mut others = self.registry.in_other_contexts(&self.subject).filter(|it| self.may_see(it));
+            others.find_map(|subject| find(&Call { subject, ..*self }).ok()).ok_or(rejection)
+        })
+    }
+
+    /// confluent-kafka for Python needs the GUID, but asks for extended fields only in requests with a body.
+    fn show_with_guid(&self, version: &Version, view: View) -> Reply {
+        let mut fields = position(version);
+        fields.insert("guid".to_owned(), version.content.guid.to_string().into());
+        self.show(version, view, fields)
     }
 
     pub(super) fn is_about_registry(&self) -> bool {

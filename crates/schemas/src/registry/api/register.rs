@@ -306,12 +306,12 @@ impl<'a> Call<'a> {
     }
 
     /// The live versions, newest first. `compatibilityGroup` names a property of the metadata, and
-    /// limits them to those that have the candidate's value in it.
+    /// limits them to those that have the candidate's value in it, or lack it too.
     fn comparable(&self, candidate: &Candidate) -> impl Iterator<Item = &'a Version> {
         let group = self.registry.setting(&self.subject, "compatibilityGroup").and_then(Value::as_str);
-        let own = group.and_then(|group| Some((group, candidate.complete.contract.property(group)?)));
+        let own = group.map(|group| (group, candidate.complete.contract.property(group)));
         (self.registry.live_versions(&self.subject).rev())
-            .filter(move |it| own.is_none_or(|(group, value)| it.content.contract.property(group) == Some(value)))
+            .filter(move |it| own.is_none_or(|(group, value)| it.content.contract.property(group) == value))
     }
 
     /// The messages for the first of `earlier` that the candidate breaks.

@@ -195,10 +195,18 @@ impl Request {
         }
     }
 
-    /// Whether it asks for an id whose [context is a guess](Registry::guesses_context).
+    /// Whether it asks for an id whose [context is a guess](Registry::guesses_context), or may get the schema of a
+    /// subject in another context.
     pub fn guesses_context(&self, registry: &Registry) -> bool {
-        let Operation::Read(Read::ById { id, .. }) = self.operation else { return false };
-        registry.guesses_context(SchemaId::Id(id), &self.subject)
+        let has_namesake = || registry.in_other_contexts(&self.subject).next().is_some();
+        match self.operation {
+            Operation::Read(Read::ById { id, .. }) => registry.guesses_context(SchemaId::Id(id), &self.subject),
+            Operation::Read(Read::Version { number, .. }) => {
+                registry.version(&self.subject, number).is_none() && has_namesake()
+            }
+            Operation::Read(Read::Lookup { .. }) => has_namesake(),
+            _ => false,
+        }
     }
 
     /// For a lookup by id or GUID, a subject that has the schema: one that passes `may_see` if there

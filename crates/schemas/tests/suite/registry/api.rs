@@ -226,6 +226,29 @@ fn contexts_count_their_own_ids() {
 }
 
 #[test]
+fn an_unqualified_subject_is_also_looked_up_in_the_visible_contexts() {
+    let script = r#"
+        POST /subjects/:.c:s/versions $INT
+        POST /subjects/:.c:r/versions $A
+        POST /subjects/:.c:outer/versions {"schema":$OUTER,@R:r:1}
+        GET /subjects/s/versions/1 => {"subject":":.c:s","version":1,"id":1,"schema":$INT,"guid":"GUID"}
+        POST /subjects/s $INT => {"subject":":.c:s","version":1,"id":1,"schema":$INT}
+        POST /subjects/outer {"schema":$OUTER,@R:r:1}
+        POST /subjects/s $TEXT =! 40401
+        GET /subjects/:.d:s/versions/1 =! 40401
+        GET /subjects/s/versions =! 40401
+        DELETE /subjects/s/versions/1 =! 40401
+        POST /subjects/s/versions $INT
+        GET /subjects/s/versions/latest => {"subject":"s","version":1,"id":1,"schema":$INT,"guid":"GUID"}
+        "#;
+    let mut rig = Rig::after(&script.replace("GUID", "ef524ea1-b91e-7317-3d93-8ade36c1db32"));
+    let guesses = |line| request(line).unwrap().guesses_context(&rig.registry);
+    assert_eq!(["GET /subjects/r/versions/1", "GET /subjects/s/versions/1"].map(guesses), [true, false]);
+    rig.allowed = |_, subject| subject.is_none_or(|it| !it.starts_with(":.c:"));
+    rig.run("GET /subjects/r/versions/1 =! 40401\nPOST /subjects/r $A =! 40401");
+}
+
+#[test]
 fn guids_are_shown_to_clients_that_ask_for_them() {
     let mut rig = Rig { extended: true, ..Rig::new() };
     let script = r#"

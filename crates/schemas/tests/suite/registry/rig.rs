@@ -101,7 +101,7 @@ impl Rig {
 
     /// Each line is a request, and what it must get: after `=>` exactly this JSON, after `=!` an
     /// error's code and words of its message, and otherwise any success. A line `WRITE key value`
-    /// is a record of another registry, whose value may be empty.
+    /// is a record of another registry, whose value may be empty. The JSON of a version may omit its GUID.
     #[track_caller]
     pub fn run(&mut self, script: &str) {
         for line in script.replace("\n        =", " =").lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -121,7 +121,11 @@ impl Rig {
                 assert_eq!(status, 200, "{line}\n{body}");
                 if !expected.is_empty() {
                     let json = |text: &str| serde_json::from_str::<Value>(text).unwrap();
-                    assert_eq!(json(&body), json(&expand(expected)), "{line}");
+                    let (mut body, expected) = (json(&body), json(&expand(expected)));
+                    if let Some(fields) = body.as_object_mut().filter(|_| request.starts_with("GET /subjects/")) {
+                        fields.retain(|name, _| name != "guid" || expected.get(name).is_some());
+                    }
+                    assert_eq!(body, expected, "{line}");
                 }
             }
         }

@@ -224,6 +224,8 @@ fn a_compatibility_group_is_checked_independently() {
         POST /subjects/s/versions $TEXT =! 409
         POST /subjects/s/versions {"schema":$TEXT,"metadata":{"properties":{"major":"2"}}}
         POST /subjects/s/versions {"schema":$LONG,"metadata":{"properties":{"major":"1"}}}
+        POST /subjects/s/versions {"schema":$A,"metadata":{"properties":{"other":"1"}}}
+        POST /subjects/s/versions $INT =! 409
         "#,
     );
 }
