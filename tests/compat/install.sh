@@ -2,7 +2,7 @@
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
 # usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
 #                   | dockerd | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu | xfs | btrfs
-#                   | oidc-provider | keycloak | kafkajs | jq | name-services
+#                   | oidc-provider | keycloak | kafkajs | jq | name-services | control-plane
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -261,6 +261,18 @@ case $1 in
     command -v openssl >/dev/null || apt_install openssl
     conda_install kubernetes kubernetes-{server,node,client}=1.34.3 etcd coredns
     apt_unpack kubernetes containerd runc containernetworking-plugins busybox-static
+    ;;
+  control-plane)
+    # conda-forge lacks the newer releases of Kubernetes. Its go.mod names its own modules without their versions.
+    version=1.38.0 programs=(kube-apiserver kube-controller-manager kube-scheduler)
+    [ -e "$target/control-plane/$version" ] && exit 0
+    mkdir -p "$target/control-plane" && cd "$target/control-plane"
+    printf 'module control-plane\ngo 1.27\nrequire k8s.io/kubernetes v%s\n' $version >go.mod
+    upstream=$(go list -mod=mod -m -f '{{.GoMod}}' k8s.io/kubernetes@v$version)
+    sed -nE "s|^\s*(k8s.io/\S+) => ./staging.*|replace \1 => \1 v0${version#1}|p" "$upstream" >>go.mod
+    CGO_ENABLED=0 GOGC=400 go build -mod=mod -buildvcs=false -gcflags=all='-N -l -dwarf=false' -o bin/ \
+      -ldflags="-s -w -X k8s.io/component-base/version.gitVersion=v$version" "${programs[@]/#/k8s.io/kubernetes/cmd/}" >&2
+    touch $version
     ;;
   name-services)
     apt_unpack name-services libnss-myhostname libnss-resolve libcap2

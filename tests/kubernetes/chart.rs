@@ -63,22 +63,21 @@ fn the_values_of_the_release_work_without_the_newer_defaults() {
     let chart = directory.path().join("raftsman").display().to_string();
     // That is what `helm upgrade --reuse-values` renders.
     run(&format!("cp -r \"$CHART\" {chart}"));
-    run(&format!("git -C \"$CHART\" show afd9d94:./values.yaml >{chart}/values.yaml"));
+    run(&format!("git -C \"$CHART\" show 1784fd84:./values.yaml >{chart}/values.yaml"));
     for flags in ["", EVERYTHING] {
         assert_eq!(run(&format!("helm template kafka {chart} {flags}")), render(flags).unwrap());
-    }
-    for tag in ["0.3.0", "v0.3", "custom,image.version=0.3.0"] {
-        let pinned = render(&format!("--set image.tag={tag}")).unwrap();
-        assert!(["/in-sync", "--revision", "--properties"].iter().all(|newer| !pinned.contains(newer)), "{tag}");
     }
 }
 
 #[test]
 #[ignore = "needs Helm"]
-fn an_installation_needs_no_permission_to_create_roles() {
+fn only_the_rollout_gets_a_role_and_only_for_the_pods_of_its_release() {
     require(&[Need::Helm]);
-    let installed = render("--no-hooks").unwrap();
-    assert!(!installed.contains("rbac.authorization") && !installed.contains("automountServiceAccountToken: true"));
+    let installed = render("--no-hooks --set fullnameOverride=kafka").unwrap();
+    assert!(!installed.contains("ClusterRole") && !installed.contains("automountServiceAccountToken: true"));
+    assert_eq!(installed.matches("\nkind: Role\n").count(), 1);
+    assert_has(&installed, r#"resourceNames: ["kafka-0","kafka-1","kafka-2"], verbs: ["get","delete"]"#);
+    assert_has(&installed, "updateStrategy: {type: OnDelete}");
 }
 
 #[test]
@@ -164,7 +163,6 @@ fn http_services_accept_certificates_and_tokens() {
     assert_has(&render(&partial).unwrap_err(), "needs console.oidc.existingSecret");
     let whole = format!("{partial},console.oidc.existingSecret=s,console.oidc.url=https://t/,console.oidc.caSecret=ca");
     let whole = format!("{whole},oauth.caSecret=keys-ca,console.oidc.scopes[0]=email,console.oidc.scopes[1]=roles");
-    assert_has(&render(&format!("{whole},image.tag=0.4.0")).unwrap_err(), "would ignore");
     let rendered = render(&whole).unwrap();
     for part in [
         "sasl.oauthbearer.groups.claim.name=groups",
@@ -220,7 +218,8 @@ fn mistakes_in_values_are_named() {
         ("oauth.issuer=i", "protects no listener"),
         ("extraVolumes[0].name=data", "is taken"),
         ("extraVolumeMounts[0].name=a,extraVolumeMounts[0].mountPath=/a", "has no volume a"),
-        ("image.tag=0.3.0,dedicatedControllers.enabled=true", "need a newer image"),
+        ("image.tag=0.6.0", "needs an image of 0.7.0"),
+        ("image.tag=custom,image.version=v0.3", "needs an image of 0.7.0"),
         ("config.node.id=1", "remove node.id"),
         ("config.log.dirs=/tmp", "remove log.dirs"),
     ] {

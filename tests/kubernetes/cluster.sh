@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command beside a Kubernetes of one machine, which ends with the command. Needs root.
 # usage: cluster.sh TOOLS RAFTSMAN LOGS COMMAND...    TOOLS is the folder of `tests/compat/install.sh`.
+# With OLD_KUBERNETES, the control plane has the kubelet's release instead of the newest.
 # DNS_CACHE_SECONDS defaults to 5. OTHER_PROGRAM names another version of RAFTSMAN that needs an image, tagged with its
 # version or with OTHER_TAG.
 #
@@ -17,6 +18,7 @@ repository=$(realpath "$(dirname "$0")/../..") tools=$(realpath "$2") program=$(
 shift 4
 debian=$tools/kubernetes/debian state=/var/lib/cluster address=10.88.0.1
 export PATH=$tools/helm/bin:$tools/kubernetes/bin:$debian/usr/bin:$debian/usr/sbin:$PATH HOME=$state KUBECONFIG=$state/kubeconfig
+[ -n "${OLD_KUBERNETES:-}" ] || PATH=$tools/control-plane/bin:$PATH
 unset {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY "${!XDG_@}" "${!HELM_@}"
 
 start() { "$@" >"$logs/$1.log" 2>&1 & }

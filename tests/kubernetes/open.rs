@@ -64,7 +64,7 @@ fn an_update_waits_for_replication(tools: &Tools) {
     }
     assert_eq!(of_pods(".metadata.uid")[..2], before[..2]);
     alter("--alter --broker-defaults --delete-config leader.replication.throttled.rate");
-    run("kubectl rollout status statefulset/kafka --timeout 5m");
+    run("kubectl rollout status deployment/kafka-rollout --timeout 5m");
     assert!(of_pods(".metadata.uid").iter().all(|pod| !before.contains(pod)));
 }
 

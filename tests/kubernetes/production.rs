@@ -67,7 +67,6 @@ fn dedicated_controllers_serve_brokers_with_mtls_and_oauth() {
         assert_has(&upgrade("oauth.jwksUrl=file:/etc/oauth/typo.json").unwrap_err(), "would not start");
         assert_has(&upgrade("dedicatedControllers.enabled=false").unwrap_err(), "cannot be changed");
         upgrade("config.num.partitions=2").unwrap();
-        run("kubectl rollout status statefulset/kafka-controller --timeout 5m");
         assert!(of_pods(".metadata.uid").iter().all(|pod| !before.contains(pod)));
         check_load(load);
         wait_until("one budget for all pods", WAIT_TIMEOUT, || {

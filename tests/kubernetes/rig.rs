@@ -32,6 +32,9 @@ pub fn in_kubernetes_with(options: &Options<'_>, test: impl FnOnce()) {
         return test();
     }
     require(&[Need::Root, Need::Helm, Need::Kubernetes]);
+    if std::env::var_os("OLD_KUBERNETES").is_none() {
+        require(&[Need::Go, Need::ControlPlane]);
+    }
     let name = std::thread::current().name().expect("a test's thread has its name").to_owned();
     let mut logs = tempfile::TempDir::with_prefix_in("kubernetes-", target()).expect("a folder can be made");
     let mut cluster = Command::new("bash");
@@ -94,7 +97,7 @@ pub fn install(values: &str) {
 pub fn upgrade(values: &str) -> Result<String, String> {
     check_pods();
     try_run(&format!("helm upgrade kafka \"$CHART\" --reuse-values --set {values}"))?;
-    try_run("kubectl rollout status statefulset/kafka --timeout 5m")
+    try_run("kubectl rollout status deployment/kafka-rollout --timeout 8m")
 }
 
 pub fn uninstall() {
@@ -161,7 +164,7 @@ pub fn access() -> Access {
 }
 
 pub fn wait_until_ready() {
-    run("kubectl rollout status statefulset/kafka --timeout 5m");
+    run("kubectl rollout status deployment/kafka-rollout --timeout 5m");
     run("kubectl wait --for jsonpath={.status.readyReplicas}=3 statefulset/kafka --timeout 3m");
 }
 

@@ -9,7 +9,7 @@ use super::rig::{
     of_pods, run, signal, start_load, start_load_on, try_run, upgrade, wait_until_ready,
 };
 
-const RELEASE: &str = "afd9d94";
+const RELEASE: &str = "1784fd84";
 
 fn try_upgrade(flags: &str) -> Result<String, String> {
     try_run(&format!("helm upgrade kafka \"$CHART\" --reuse-values {flags}"))
@@ -87,9 +87,17 @@ fn old_pods_survive_an_unchecked_typo() {
     signal("kafka-1", "KILL");
     run("kubectl wait --for jsonpath={.status.containerStatuses[0].restartCount}=1 pod/kafka-1 --timeout 2m");
     run("kubectl wait --for condition=Ready pod/kafka-0 pod/kafka-1 --timeout 2m");
-    run("helm rollback kafka");
+    assert_has(&run("kubectl logs deployment/kafka-rollout --tail 1"), "kafka-2");
+    run("helm rollback kafka --wait");
+    let after = of_pods(".metadata.uid");
+    assert_eq!(after[..2], before[..2]);
+    run("kubectl rollout restart statefulset/kafka");
+    wait_until("the restart of the last pod", 5 * WAIT_TIMEOUT, || {
+        run("sleep 2");
+        !of_pods(".metadata.uid").contains(&after[0])
+    });
+    assert!(of_pods(".metadata.uid").iter().all(|pod| !after.contains(pod)));
     wait_until_ready();
-    assert_eq!(of_pods(".metadata.uid")[..2], before[..2]);
 }
 
 /// No pod becomes ready without pod 0, which is the only controller and is replaced last.
@@ -117,13 +125,10 @@ fn the_released_chart_is_upgraded_behind_a_dns_cache() {
     in_kubernetes_with(&Options { dns_cache_seconds: 30, other_program: Some(&released) }, || {
         run(&format!("git -C {} archive {RELEASE} deploy/helm | tar -x", repository().display()));
         run("helm install kafka deploy/helm/raftsman --wait --set fullnameOverride=kafka,resources=null");
-        let settings = || run("kubectl get configmap kafka -o 'jsonpath={.data.server\\.properties}'");
-        let before = settings();
         for (rollout, partitions) in [("from the release", 2), ("the next one", 3)] {
             let topic = format!("orders-{partitions}");
             let load = start_load_on(&access(), &topic);
             try_upgrade(&format!("--set config.num.partitions={partitions}")).unwrap();
-            assert_eq!(settings().ends_with(&before), partitions == 2, "old pods keep their ConfigMap");
             wait_until_ready();
             let tools = Tools::at(access());
             tools.wait_for_partitions("the preferred leaders", &topic, |it| it.leader == it.replicas.first().copied());

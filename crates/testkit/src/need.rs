@@ -41,6 +41,8 @@ pub enum Need {
     Helm,
     /// The programs of `tests/kubernetes/cluster.sh`.
     Kubernetes,
+    /// The control plane of the newest Kubernetes, which Go builds in several minutes.
+    ControlPlane,
     /// An S3 server, for [`Minio`](crate::Minio).
     Minio,
     /// Microsoft's emulator of Azure Blob Storage.
@@ -89,6 +91,7 @@ impl Need {
             Need::History => "history",
             Need::Helm => "helm",
             Need::Kubernetes => "kubernetes",
+            Need::ControlPlane => "control-plane",
             Need::Minio => "minio",
             Need::Azurite => "azurite",
             Need::OidcProvider => "oidc-provider",

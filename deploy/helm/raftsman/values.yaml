@@ -16,7 +16,7 @@ image:
   repository: raftsman
   # By default the chart's appVersion.
   tag: ""
-  # The image's release. Needed only for 0.3.0 under a custom tag.
+  # The image's release. Needed only if a custom tag looks like a release before 0.7.0.
   version: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -155,7 +155,7 @@ rackLabel: ""
 
 resources:
   requests: {cpu: 250m, memory: 1Gi}
-# Resources of the hooks, the test and `storage.changeOwner`.
+# Resources of the hooks, the rollout, the test and `storage.changeOwner`.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}
 
@@ -169,7 +169,7 @@ podSecurityContext:
 
 podAnnotations: {}
 podLabels: {}
-# Annotations of the pods of the hooks and the test, for example to keep a service mesh's sidecar out.
+# Annotations of the pods of the hooks, the rollout and the test, for example to keep a service mesh's sidecar out.
 jobAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -2,7 +2,7 @@
 //!
 //! Reading order: [`layout`] (names and ports), [`node`] (a pod's own settings), then the hooks
 //! [`before_upgrade`] and [`after_upgrade`], which share [`release`]. [`rollout`] decides whether pods may restart,
-//! and [`quorum_loss`] keeps brokers ready while most controllers are gone.
+//! [`restart`] restarts them, and [`quorum_loss`] keeps brokers ready while most controllers are gone.
 
 mod after_upgrade;
 mod api;
@@ -11,7 +11,7 @@ mod layout;
 mod node;
 mod quorum_loss;
 mod release;
-mod replace_down;
+mod restart;
 mod rollout;
 mod users;
 
@@ -28,8 +28,8 @@ pub enum KubernetesCommand {
     Node(node::NodeArguments),
     /// Reject an upgrade that has invalid settings, or would stop writes, lose replicas or split the cluster.
     BeforeUpgrade(Box<before_upgrade::BeforeUpgradeArguments>),
-    /// Delete the outdated pods that are down, so that the rolling update does not wait for them.
-    ReplaceDown(replace_down::ReplaceDownArguments),
+    /// Restart the outdated pods one at a time, whenever a StatefulSet changes.
+    Rollout(restart::RolloutArguments),
     /// Set the users' passwords, and unregister the brokers removed by scaling down.
     AfterUpgrade(after_upgrade::AfterUpgradeArguments),
 }
@@ -38,7 +38,7 @@ pub fn run(command: &KubernetesCommand, log_level: Option<&str>) -> Result<ExitC
     match command {
         KubernetesCommand::Node(arguments) => return node::run(arguments, log_level),
         KubernetesCommand::BeforeUpgrade(arguments) => block_on(before_upgrade::run(arguments))?,
-        KubernetesCommand::ReplaceDown(arguments) => block_on(replace_down::run(arguments))?,
+        KubernetesCommand::Rollout(arguments) => block_on(restart::run(arguments))?,
         KubernetesCommand::AfterUpgrade(arguments) => block_on(after_upgrade::run(arguments))?,
     }
     Ok(ExitCode::SUCCESS)

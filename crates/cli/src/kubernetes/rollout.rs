@@ -1,7 +1,4 @@
-//! The pods of a release, and whether the cluster survives their rolling update.
-//!
-//! A StatefulSet replaces its outdated pods in descending order. It waits for each new pod, but does not look at the
-//! pods that it has yet to reach, nor at those of another StatefulSet.
+//! The pods of a release, whether the cluster survives their rolling update, and which of them restarts next.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +17,9 @@ pub struct Target {
     /// The namespace of the StatefulSet.
     #[arg(long)]
     pub namespace: String,
-    /// The new value of the pods' annotation raftsman/revision. Without it, the pods are not checked.
+    /// The new value of the pods' annotation raftsman/revision.
     #[arg(long, value_name = "TEXT")]
-    pub revision: Option<String>,
+    pub revision: String,
     /// The same for dedicated controllers.
     #[arg(long, value_name = "TEXT")]
     pub controller_revision: Option<String>,
@@ -42,7 +39,10 @@ pub struct Pod {
     pub name: String,
     pub member: Member,
     pub state: State,
+    /// Whether the pod differs from the one in the new values.
     pub is_outdated: bool,
+    /// Whether the pod differs from its StatefulSet's template, and has not been deleted yet.
+    pub must_restart: bool,
     /// Whether its readiness probe is `/ready`, which misses a broker that falls behind after its start.
     pub has_old_probe: bool,
 }
@@ -67,7 +67,7 @@ impl Target {
     /// Reads the release's StatefulSets. `brokers` is their number after the upgrade.
     pub async fn read(&self, layout: &Layout, brokers: i32) -> Result<Vec<StatefulSet>, Failure> {
         let mut sets = Vec::new();
-        for (is_dedicated, revision) in [(false, &self.revision), (true, &self.controller_revision)] {
+        for (is_dedicated, revision) in [(false, Some(&self.revision)), (true, self.controller_revision.as_ref())] {
             let Some(revision) = revision else { continue };
             let Some(object) = self.stateful_set(&layout.set_name(is_dedicated)).await? else { continue };
             let wanted = if is_dedicated { layout.controllers.into() } else { i64::from(brokers) };
@@ -77,7 +77,7 @@ impl Target {
                 let member = layout.member(is_dedicated, index);
                 let name = layout.pod_name(member);
                 let found = api::get(&self.pod_path(&name)).await?.unwrap_or_default();
-                pods.push(Pod::of(name, member, &found, revision));
+                pods.push(Pod::of(name, member, &found, revision, &object["status"]["updateRevision"]));
             }
             let is_updated = object["spec"]["template"]["metadata"]["annotations"][REVISION] == **revision;
             sets.push(StatefulSet { object, is_updated, pods });
@@ -86,9 +86,16 @@ impl Target {
     }
 }
 
+impl StatefulSet {
+    /// Whether Kubernetes creates pods from the current template.
+    pub fn is_observed(&self) -> bool {
+        self.object["status"]["observedGeneration"] == self.object["metadata"]["generation"]
+    }
+}
+
 impl Pod {
     /// `object` is null if the pod is missing.
-    fn of(name: String, member: Member, object: &Value, revision: &str) -> Pod {
+    fn of(name: String, member: Member, object: &Value, revision: &str, template_hash: &Value) -> Pod {
         let named = |list: &Value, key: &str, name: &str| {
             list.as_array().into_iter().flatten().find(|it| it[key] == name).cloned().unwrap_or_default()
         };
@@ -105,6 +112,9 @@ impl Pod {
             member,
             state,
             is_outdated: object["metadata"]["annotations"][REVISION] != revision,
+            must_restart: !object.is_null()
+                && object["metadata"]["deletionTimestamp"].is_null()
+                && object["metadata"]["labels"]["controller-revision-hash"] != *template_hash,
             has_old_probe: container["readinessProbe"]["httpGet"]["path"] == "/ready",
         }
     }
@@ -131,12 +141,47 @@ pub fn obstacles<'a>(sets: &'a [StatefulSet], behind: &BTreeSet<i32>) -> Vec<&'a
     found
 }
 
+#[derive(Debug)]
+pub enum Step<'a> {
+    Restart(&'a Pod),
+    WaitFor(Vec<&'a Pod>),
+    Done,
+}
+
+/// A running pod restarts only while all others are ready. Nothing restarts while a new pod is not ready, because a
+/// deleted pod comes back with the new template, which may be unable to start.
+///
+/// A forced rollout waits only for the pods that precede the next one.
+pub fn next_step(sets: &[StatefulSet], is_forced: bool) -> Step<'_> {
+    let pods = || sets.iter().flat_map(|set| &set.pods);
+    let awaited = pods().take_while(|pod| !(is_forced && pod.must_restart));
+    let impaired = Vec::from_iter(awaited.filter(|pod| pod.state != State::Ready));
+    let is_safe = |next: &&Pod| match next.state {
+        State::Down => impaired.iter().all(|pod| pod.must_restart),
+        State::Ready | State::Unready => impaired.iter().all(|pod| pod.name == next.name),
+    };
+    match sets.iter().filter_map(|set| set.pods.iter().find(|pod| pod.must_restart)).find(is_safe) {
+        Some(next) => Step::Restart(next),
+        None if impaired.is_empty() => Step::Done,
+        None => Step::WaitFor(impaired),
+    }
+}
+
 /// The value of the override. It changes with each update of the StatefulSets, so that an override that stays in the
 /// values does not apply to later upgrades.
 pub fn override_token(sets: &[StatefulSet]) -> String {
+    earlier_token(sets, 0)
+}
+
+/// Whether the token was issued right before the last update, which has changed one StatefulSet or both.
+pub fn is_override_current(token: &str, sets: &[StatefulSet]) -> bool {
+    (1..).take(sets.len()).any(|updates| earlier_token(sets, updates) == token)
+}
+
+fn earlier_token(sets: &[StatefulSet], updates: i64) -> String {
     let generation: i64 = sets.iter().filter_map(|set| set.object["metadata"]["generation"].as_i64()).sum();
     let uid = sets.first().and_then(|set| set.object["metadata"]["uid"].as_str()).unwrap_or_default();
-    format!("g{generation}-{}", uid.get(..4).unwrap_or(uid))
+    format!("g{}-{}", generation - updates, uid.get(..4).unwrap_or(uid))
 }
 
 #[cfg(test)]
@@ -150,14 +195,15 @@ mod tests {
         let layout = Layout { stateful_set: "k".into(), domain: "d".into(), controllers, dedicated_controllers: false };
         let pod = |(index, letter): (u16, char)| {
             let (kind, member) = (letter.to_ascii_lowercase(), layout.member(false, index));
+            let revision = if letter.is_uppercase() { "new" } else { "old" };
             let object = json!({
-                "metadata": {"annotations": {REVISION: if letter.is_uppercase() { "new" } else { "old" }}},
+                "metadata": {"annotations": {REVISION: revision}, "labels": {"controller-revision-hash": revision}},
                 "status": {
                     "conditions": [{"type": "Ready", "status": if kind == 'r' { "True" } else { "False" }}],
                     "containerStatuses": [{"name": "raftsman", "started": kind != 'd'}],
                 },
             });
-            Pod::of(index.to_string(), member, &object, "new")
+            Pod::of(index.to_string(), member, &object, "new", &json!("new"))
         };
         let mut pods = Vec::from_iter((0..).zip(pods.chars()).map(pod));
         pods.reverse();
@@ -195,15 +241,59 @@ mod tests {
     #[test]
     fn a_missing_pod_is_down() {
         let member = set("r", 1).pods[0].member;
-        assert_eq!(Pod::of(String::new(), member, &Value::Null, "new").state, State::Down);
+        let pod = Pod::of(String::new(), member, &Value::Null, "new", &json!("new"));
+        assert_eq!((pod.state, pod.must_restart), (State::Down, false));
+    }
+
+    fn step(sets: &[StatefulSet], is_forced: bool) -> &str {
+        match next_step(sets, is_forced) {
+            Step::Restart(pod) => &pod.name,
+            Step::WaitFor(_) => "wait",
+            Step::Done => "done",
+        }
+    }
+
+    #[test]
+    fn pods_restart_from_the_highest_ordinal_down() {
+        for (pods, expected, forced) in [
+            ("rrr", "2", "2"),
+            ("rrR", "1", "1"),
+            ("urR", "wait", "1"),
+            ("uRR", "0", "0"),
+            ("DrR", "wait", "1"),
+            ("rrD", "wait", "wait"),
+            ("rdD", "wait", "wait"),
+            ("RRd", "2", "2"),
+            ("rrrdd", "4", "4"),
+            ("RRU", "wait", "wait"),
+            ("RRR", "done", "done"),
+        ] {
+            let sets = [set(pods, 3)];
+            assert_eq!([step(&sets, false), step(&sets, true)], [expected, forced], "{pods}");
+        }
+        assert_eq!(step(&[set("RRU", 0), set("rrrr", 4)], false), "wait");
+        assert_eq!(step(&[set("rrr", 0), set("rrrd", 4)], false), "3");
+    }
+
+    #[test]
+    fn a_restart_never_adds_to_an_outage_whatever_the_readiness() {
+        for number in 0..6_usize.pow(5) {
+            let pods = String::from_iter((0..5).map(|place| b"rudRUD"[number / 6_usize.pow(place) % 6] as char));
+            let sets = [set(&pods, 3)];
+            let Step::Restart(next) = next_step(&sets, false) else { continue };
+            let mut others = sets[0].pods.iter().filter(|pod| pod.name != next.name);
+            assert!(next.state == State::Down || others.all(|pod| pod.state == State::Ready), "{pods}");
+            assert!(next.must_restart && !pods.contains(['U', 'D']), "{pods}");
+        }
     }
 
     #[test]
     fn an_override_expires_with_the_update() {
-        let token = |generation: i64| {
+        let sets = |generation: i64| {
             let object = json!({"metadata": {"generation": generation, "uid": "3fa2b1"}});
-            override_token(&[StatefulSet { object, ..set("r", 1) }])
+            [StatefulSet { object, ..set("r", 1) }]
         };
-        assert_eq!([token(4), token(5)], ["g4-3fa2", "g5-3fa2"]);
+        assert_eq!([4, 5].map(|it| override_token(&sets(it))), ["g4-3fa2", "g5-3fa2"]);
+        assert_eq!([4, 5, 6].map(|it| is_override_current("g4-3fa2", &sets(it))), [false, true, false]);
     }
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Starts a node with its pod's settings, plus the manual edits of the ConfigMap. Helm's changes to the ConfigMap do not
-# apply, so a bad upgrade cannot reach old pods. This is a script so that it also works with the image of 0.3.0.
+# apply, so a bad upgrade cannot reach old pods.
 edited=/etc/raftsman/server.properties
 original=/etc/raftsman/original.properties
 merged=/tmp/raftsman-server.properties

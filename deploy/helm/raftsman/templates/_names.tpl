@@ -20,26 +20,6 @@
 {{ include "raftsman.name" . }}-0.{{ include "raftsman.podDomain" . }}:9094
 {{- end }}
 
-{{/* Whether the values pin an image whose program lacks the newer probe and hooks. */}}
-{{- define "raftsman.hasOldImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]($|[^0-9])" (include "raftsman.imageVersion" .) }}true{{ end }}
-{{- end }}
-
-{{/* The release that a custom image tag stands for. Empty without such a tag. */}}
-{{- define "raftsman.imageVersion" -}}
-{{ and .Values.image.tag .Values.image.version | default .Values.image.tag | default "" }}
-{{- end }}
-
-{{/* Lines of bash that stop a container whose custom tag hides such an image. */}}
-{{- define "raftsman.imageCheck" -}}
-{{ if and .Values.image.tag (not (include "raftsman.hasOldImage" .)) -}}
-if /usr/local/bin/raftsman --version | grep -q '^raftsman 0[.]3[.]'; then
-  echo 'error: this image contains release 0.3: set image.version=0.3.0, or use a newer image' >&2
-  exit 1
-fi
-{{ end }}
-{{- end }}
-
 {{/* The protocol of a listener for clients that has no `authentication`. */}}
 {{- define "raftsman.defaultProtocol" -}}
 {{ if .Values.users.existingSecret }}SASL_SSL{{ else if .Values.tls.existingSecret }}SSL{{ else }}PLAINTEXT{{ end }}

@@ -73,7 +73,7 @@ spec:
   {{- end }}
   containers:
     - name: raftsman
-      command: [/bin/bash, -ec, {{ .Files.Get "files/start.sh" | print (include "raftsman.imageCheck" .) | replace "\r" "" | toJson }}, start]
+      command: [/bin/bash, -ec, {{ .Files.Get "files/start.sh" | replace "\r" "" | toJson }}, start]
       args:
         - --pod=$(POD_NAME)
         {{- include "raftsman.layout" . | nindent 8 }}
@@ -113,7 +113,7 @@ spec:
       # An update or an eviction stops another pod only while this one is in sync, and everybody can find its address.
       # Two unready pods block all of them, so the limit keeps the other brokers in the Service.
       readinessProbe:
-        httpGet: {path: "{{ if include "raftsman.hasOldImage" . }}/ready{{ else }}/in-sync?limit=2{{ end }}", port: metrics}
+        httpGet: {path: "/in-sync?limit=2", port: metrics}
         # A broker that is ready only because this pod was gone needs the additional seconds to become unready.
         initialDelaySeconds: {{ add .Values.dnsCacheSeconds 10 }}
         periodSeconds: 1
@@ -150,10 +150,8 @@ metadata:
 {{/* The flags that describe the new pods to the hooks. */}}
 {{- define "raftsman.target" -}}
 - --namespace={{ .Release.Namespace }}
-{{- if not (include "raftsman.hasOldImage" .) }}
 - --revision={{ include "raftsman.revision" (list . "broker") }}
 {{- if (.Values.dedicatedControllers).enabled }}
 - --controller-revision={{ include "raftsman.revision" (list . "controller") }}
-{{- end }}
 {{- end }}
 {{- end }}

@@ -46,14 +46,18 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- toJson $secrets }}
 {{- end }}
 
-{{/* The mounts come last, so that more can be added. */}}
-{{- define "raftsman.container" -}}
+{{- define "raftsman.program" -}}
 {{ include "raftsman.image" . }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The mounts come last, so that more can be added. */}}
+{{- define "raftsman.container" -}}
+{{ include "raftsman.program" . }}
 volumeMounts:
   - {name: config, mountPath: /etc/raftsman, readOnly: true}
   - {name: pod-config, mountPath: /etc/raftsman-pod, readOnly: true}
@@ -132,11 +136,7 @@ spec:
       {{- include "raftsman.pod" .root | nindent 6 }}
       containers:
         - name: {{ .name }}
-          {{- $command := prepend .command "/usr/local/bin/raftsman" }}
-          {{- with include "raftsman.imageCheck" .root | replace "\r" "" }}
-            {{- $command = concat (list "/bin/bash" "-ec" (print . `exec "$@"`) "start") $command }}
-          {{- end }}
-          command: {{ toJson $command }}
+          command: {{ prepend .command "/usr/local/bin/raftsman" | toJson }}
           args: {{ toJson .arguments }}
           {{- with .env }}
           env: {{ toJson . }}

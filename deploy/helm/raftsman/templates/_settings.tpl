@@ -6,10 +6,6 @@ default.replication.factor: {{ $copies }}
 offsets.topic.replication.factor: {{ $copies }}
 transaction.state.log.replication.factor: {{ $copies }}
 share.coordinator.state.topic.replication.factor: {{ $copies }}
-{{- /* Earlier releases default to 1. */}}
-{{- if regexMatch "^v?0\\.[0-6]($|[^0-9])" (include "raftsman.imageVersion" .) }}
-min.insync.replicas: {{ $inSync }}
-{{- end }}
 transaction.state.log.min.isr: {{ $inSync }}
 share.coordinator.state.topic.min.isr: {{ $inSync }}
 {{- /* A broker can be in sync while its clients still have its previous address. */}}

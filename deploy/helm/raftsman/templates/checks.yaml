@@ -24,8 +24,8 @@
 {{- end }}
 {{- end }}
 {{- with .Values }}
-{{- if and (include "raftsman.hasOldImage" $) (or $isDedicated (.apply).file .allowDegradedUpgrade) }}
-  {{- fail (printf "dedicatedControllers, apply and allowDegradedUpgrade need a newer image than %s: remove image.tag" .image.tag) }}
+{{- if regexMatch "^v?0[.][0-6]([^0-9]|$)" (and .image.tag .image.version | default .image.tag | toString) }}
+  {{- fail (printf "this chart needs an image of 0.7.0 or later: remove image.tag, or use the chart of the release %v" .image.tag) }}
 {{- end }}
 {{- range $listener := list "clients" "external" }}
   {{- $values := get $.Values $listener | default dict }}
@@ -39,9 +39,6 @@
 {{- if or (.console.oidc).issuer (.oauth).groupsClaim }}
   {{- if not (hasKey (include "raftsman.settings" $ | fromJson) "authorizer.class.name") }}
     {{- fail "console.oidc and oauth.groupsClaim need users.existingSecret, which enables ACLs" }}
-  {{- end }}
-  {{- if regexMatch "^v?0[.][1-4]([^0-9]|$)" (toString (.image.version | default .image.tag)) }}
-    {{- fail "an image before 0.5.0 would ignore console.oidc and oauth.groupsClaim: remove image.tag" }}
   {{- end }}
 {{- end }}
 {{- /* Helm has parsed a map already, by the rules of YAML 1.1. */}}

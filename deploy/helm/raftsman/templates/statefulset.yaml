@@ -11,14 +11,10 @@ metadata:
 spec:
   replicas: {{ ternary .Values.replicas .Values.controllers $isBroker }}
   serviceName: {{ include "raftsman.name" . }}-nodes
-  # No pod is ready before a majority of the controllers runs. Updates still take one pod at a time.
+  # No pod is ready before a majority of the controllers runs.
   podManagementPolicy: Parallel
-  updateStrategy:
-    type: RollingUpdate
-    {{- if .Values.allowDegradedUpgrade }}
-    # Without this, a deleted pod that the update has not reached may come back with its old template.
-    rollingUpdate: {partition: 0}
-    {{- end }}
+  # See rollout.yaml. Since Kubernetes 1.37, RollingUpdate deletes all outdated pods that are not ready at once.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {{ include "raftsman.roleSelector" (list . $role) | fromYaml | toJson }}
   template:
