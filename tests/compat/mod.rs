@@ -28,7 +28,7 @@ mod log_dirs;
 pub mod log_files;
 pub mod lost_node;
 mod old_clients;
-mod real_kafka;
+pub mod real_kafka;
 mod sasl;
 mod throttle;
 mod tools;

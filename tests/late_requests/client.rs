@@ -2,7 +2,9 @@
 //!
 //! | Command | Effect |
 //! |---|---|
-//! | `open NAME` | Creates a producer with this transactional ID, and a consumer of the topic `input` in this group |
+//! | `connect NAME` | Connects a producer with this transactional ID, and a consumer with this group ID |
+//! | `init` | Takes over the transactional ID |
+//! | `join` | Joins the group, for the topic `input`. Until then, offsets are committed from outside the group |
 //! | `commit-offset OFFSET` | Commits the offset of `input-0` |
 //! | `begin`, `commit`, `abort` | Begins or ends a transaction |
 //! | `send PARTITION VALUE` | Writes a record to the topic `NAME`, and waits for the acknowledgement |
@@ -21,9 +23,9 @@ use raftsman_testkit::{
     Need, WAIT_TIMEOUT, execute, installed_clients, java_with_kafka_release, python, repository, require,
 };
 
-pub fn librdkafka() -> Command {
+pub fn script(name: &str) -> Command {
     require(&[Need::Python]);
-    python("late_requests/clients/librdkafka.py")
+    python(&format!("late_requests/clients/{name}.py"))
 }
 
 pub fn java(release: &str) -> Command {
@@ -62,8 +64,11 @@ pub struct ClientProcess {
 }
 
 impl ClientProcess {
-    pub fn spawn(mut program: Command, bootstrap_servers: &str) -> ClientProcess {
-        let mut child = program
+    pub fn spawn(program: &Command, bootstrap_servers: &str) -> ClientProcess {
+        let mut child = Command::new(program.get_program())
+            .args(program.get_args())
+            .envs(program.get_envs().filter_map(|(name, value)| Some((name, value?))))
+            .current_dir(program.get_current_dir().unwrap_or(Path::new(".")))
             .arg(bootstrap_servers)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -21,34 +21,50 @@ pub struct ProxiedCluster {
     coordinator: i32,
 }
 
+/// The proxies are ordered by node ID.
+pub fn start_behind_proxies(nodes: usize, settings: &[(&str, &str)]) -> (ProcessCluster, Vec<Proxy>) {
+    let listeners = [
+        ("inter.broker.listener.name", "PLAINTEXT"),
+        ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,PROXIED:PLAINTEXT,CONTROLLER:PLAINTEXT"),
+    ];
+    let mut options = ClusterOptions::for_java_clients(nodes, None);
+    options.settings.extend(settings.iter().chain(&listeners).map(|&(key, value)| (key.to_owned(), value.to_owned())));
+    let mut cluster = ProcessCluster::prepare(&options);
+    let mut proxies = Vec::new();
+    for node in &mut cluster.nodes {
+        let proxied = node.free_address();
+        let proxy = Proxy::start(proxied);
+        node.set(
+            "listeners",
+            &format!("{},PROXIED://{proxied}", node.setting("listeners").expect("a node has listeners")),
+        );
+        node.set("advertised.listeners", &format!("PLAINTEXT://{},PROXIED://{}", node.client_address, proxy.address));
+        proxies.push(proxy);
+    }
+    cluster.start_nodes();
+    (cluster, proxies)
+}
+
+pub fn addresses(proxies: &[Proxy]) -> String {
+    Vec::from_iter(proxies.iter().map(|proxy| proxy.address.to_string())).join(",")
+}
+
+pub async fn write_input(client: &Client) -> Result<(), ClientError> {
+    let producer = Producer::new(client.clone(), ProducerOptions::default());
+    let record = ProducerRecord { topic: "input".into(), value: Some(Bytes::new()), ..Default::default() };
+    for _ in 1..INPUT_RECORDS {
+        producer.send(record.clone()).await?;
+    }
+    producer.send(record).await?.await.map(drop)
+}
+
 impl ProxiedCluster {
     pub fn start() -> ProxiedCluster {
-        let settings = [
-            ("offsets.topic.num.partitions", "1"),
-            ("auto.leader.rebalance.enable", "false"),
-            ("inter.broker.listener.name", "PLAINTEXT"),
-            ("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,PROXIED:PLAINTEXT,CONTROLLER:PLAINTEXT"),
-        ];
-        let mut options = ClusterOptions::for_java_clients(2, None);
-        options.settings.extend(settings.map(|(key, value)| (key.to_owned(), value.to_owned())));
-        let mut cluster = ProcessCluster::prepare(&options);
-        let mut proxies = Vec::new();
-        for node in &mut cluster.nodes {
-            let proxied = node.free_address();
-            let proxy = Proxy::start(proxied);
-            node.set(
-                "listeners",
-                &format!("{},PROXIED://{proxied}", node.setting("listeners").expect("a node has listeners")),
-            );
-            node.set(
-                "advertised.listeners",
-                &format!("PLAINTEXT://{},PROXIED://{}", node.client_address, proxy.address),
-            );
-            proxies.push(proxy);
-        }
-        cluster.start_nodes();
+        let settings = [("offsets.topic.num.partitions", "1"), ("auto.leader.rebalance.enable", "false")];
+        let (cluster, proxies) = start_behind_proxies(2, &settings);
         let mut cluster = ProxiedCluster { cluster, proxies, coordinator: 1 };
-        cluster.write_input();
+        cluster.create_topic("input", vec![vec![1]]);
+        cluster.retry("the input records", write_input);
         // The first requests for coordinators create their topics.
         cluster.retry("the coordinators", async |client| {
             client.group_coordinator(PROBE).await?;
@@ -56,18 +72,6 @@ impl ProxiedCluster {
         });
         cluster.move_coordinators();
         cluster
-    }
-
-    fn write_input(&self) {
-        self.create_topic("input", vec![vec![1]]);
-        self.retry("the input records", async |client| {
-            let producer = Producer::new(client.clone(), ProducerOptions::default());
-            let record = ProducerRecord { topic: "input".into(), value: Some(Bytes::new()), ..Default::default() };
-            for _ in 1..INPUT_RECORDS {
-                producer.send(record.clone()).await?;
-            }
-            producer.send(record).await?.await
-        });
     }
 
     /// Creates a topic with a partition on each broker, so that a producer is connected to both.
@@ -83,7 +87,7 @@ impl ProxiedCluster {
 
     /// The addresses of the proxies.
     pub fn bootstrap_servers(&self) -> String {
-        Vec::from_iter(self.proxies.iter().map(|proxy| proxy.address.to_string())).join(",")
+        addresses(&self.proxies)
     }
 
     /// Tools that bypass the proxies.

@@ -1,10 +1,11 @@
 //! A request from a connection that its client has abandoned must not undo a later request. Protecting against that
 //! must not harm a client whose requests are on time.
 //!
-//! Reading order: [`scenarios`], [`client`] (the programs in `clients/`), [`proxy`], [`cluster`].
+//! Reading order: [`scenarios`], [`healthy`], [`client`] (the programs in `clients/`), [`proxy`], [`cluster`].
 
 mod client;
 mod cluster;
+mod healthy;
 mod proxy;
 mod scenarios;
 
@@ -20,7 +21,7 @@ use scenarios::{LATE, Scenario, TIMELY};
 /// Runs all scenarios even if one fails, so that the test reports every failure.
 fn check(program: Command, scenarios: impl IntoIterator<Item = Scenario>) {
     let mut cluster = ProxiedCluster::start();
-    let mut client = ClientProcess::spawn(program, &cluster.bootstrap_servers());
+    let mut client = ClientProcess::spawn(&program, &cluster.bootstrap_servers());
     let mut failures = Vec::new();
     for scenario in scenarios {
         for &movement in scenario.moves {
@@ -41,7 +42,13 @@ fn check_all(program: Command) {
 #[test]
 #[ignore = "needs Python"]
 fn only_late_requests_are_dropped_with_librdkafka() {
-    check_all(client::librdkafka());
+    check_all(client::script("librdkafka"));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn only_late_requests_are_dropped_with_kafka_python() {
+    check_all(client::script("kafka_python"));
 }
 
 #[test]

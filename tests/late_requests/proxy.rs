@@ -2,12 +2,17 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
+use std::time::Duration;
 
 use raftsman_protocol::ApiKey;
 use raftsman_testkit::{WAIT_TIMEOUT, timed_out};
+
+/// The delayed acknowledgement of Linux, for which the close behind a retransmitted request waits.
+const CLOSE_DELAY: Duration = Duration::from_millis(40);
 
 /// The API whose next request is held, and where to send that request.
 type Interception = Arc<Mutex<Option<(ApiKey, Sender<HeldRequest>)>>>;
@@ -16,6 +21,7 @@ type Interception = Arc<Mutex<Option<(ApiKey, Sender<HeldRequest>)>>>;
 pub struct Proxy {
     pub address: SocketAddr,
     interception: Interception,
+    closed_by_broker: Arc<AtomicUsize>,
 }
 
 impl Proxy {
@@ -25,16 +31,22 @@ impl Proxy {
         let proxy = Proxy {
             address: listener.local_addr().expect("the listener is bound"),
             interception: Interception::default(),
+            closed_by_broker: Arc::default(),
         };
-        let interception = proxy.interception.clone();
+        let (interception, closed) = (proxy.interception.clone(), proxy.closed_by_broker.clone());
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
-                if let Ok(connection) = Connection::open(client, broker, interception.clone()) {
+                if let Ok(connection) = Connection::open(client, broker, interception.clone(), closed.clone()) {
                     thread::spawn(|| connection.forward_requests());
                 }
             }
         });
         proxy
+    }
+
+    /// How many connections the broker has closed before their clients did.
+    pub fn closed_by_broker(&self) -> usize {
+        self.closed_by_broker.load(Ordering::Relaxed)
     }
 
     /// Holds the next request of an API, which `cause` makes a client send.
@@ -65,7 +77,8 @@ impl HeldRequest {
         thread::spawn(|| self.connection.forward_requests());
     }
 
-    /// Sends only this request, and waits until the broker responds or closes the connection.
+    /// Sends only this request, and waits until the broker responds or closes the connection. If the broker hesitates,
+    /// the client's close follows, as it does in TCP.
     pub fn deliver(mut self) {
         let responses = &self.connection.correlation_ids;
         responses.try_iter().for_each(drop);
@@ -74,11 +87,17 @@ impl HeldRequest {
         self.connection.broker.write_all(&self.frame).expect("the broker reads");
         // The size, API key and API version come first.
         let correlation_id = i32_at(&self.frame, 8);
+        let mut timeout = CLOSE_DELAY;
         loop {
-            match responses.recv_timeout(WAIT_TIMEOUT) {
+            match responses.recv_timeout(timeout) {
                 Ok(id) if id == correlation_id => return println!("the broker responded to the late request"),
                 Ok(_) => {}
                 Err(RecvTimeoutError::Disconnected) => return println!("the broker closed the late connection"),
+                Err(RecvTimeoutError::Timeout) if timeout == CLOSE_DELAY => {
+                    // The broker may have closed the connection meanwhile.
+                    let _ = self.connection.broker.shutdown(Shutdown::Write);
+                    timeout = WAIT_TIMEOUT;
+                }
                 Err(RecvTimeoutError::Timeout) => panic!("{}", timed_out("the late request's response", WAIT_TIMEOUT)),
             }
         }
@@ -92,18 +111,30 @@ struct Connection {
     /// The correlation ID of each response. The channel closes with the broker's side.
     correlation_ids: Receiver<i32>,
     interception: Interception,
+    is_dropped: Arc<AtomicBool>,
 }
 
 impl Connection {
-    fn open(client: TcpStream, broker: SocketAddr, interception: Interception) -> io::Result<Connection> {
+    fn open(
+        client: TcpStream,
+        broker: SocketAddr,
+        interception: Interception,
+        closed_by_broker: Arc<AtomicUsize>,
+    ) -> io::Result<Connection> {
         let broker = TcpStream::connect(broker)?;
         client.set_nodelay(true)?;
         broker.set_nodelay(true)?;
         let (sender, correlation_ids) = channel();
         let from = broker.try_clone()?;
         let to = client.try_clone()?;
-        thread::spawn(move || forward_responses(from, to, &sender));
-        Ok(Connection { client, broker, correlation_ids, interception })
+        let is_dropped = Arc::<AtomicBool>::default();
+        let was_dropped = is_dropped.clone();
+        thread::spawn(move || {
+            forward_responses(from, &to, &sender);
+            closed_by_broker.fetch_add(usize::from(!was_dropped.load(Ordering::SeqCst)), Ordering::Relaxed);
+            let _ = to.shutdown(Shutdown::Both);
+        });
+        Ok(Connection { client, broker, correlation_ids, interception, is_dropped })
     }
 
     fn forward_requests(mut self) {
@@ -125,18 +156,18 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        self.is_dropped.store(true, Ordering::SeqCst);
         let _ = self.client.shutdown(Shutdown::Both);
         let _ = self.broker.shutdown(Shutdown::Both);
     }
 }
 
 /// Continues after the client has disconnected, because the response to a late request is still to come.
-fn forward_responses(mut broker: TcpStream, mut client: TcpStream, correlation_ids: &Sender<i32>) {
+fn forward_responses(mut broker: TcpStream, mut client: &TcpStream, correlation_ids: &Sender<i32>) {
     while let Ok(frame) = read_frame(&mut broker) {
         let _ = client.write_all(&frame);
         let _ = correlation_ids.send(i32_at(&frame, 4));
     }
-    let _ = client.shutdown(Shutdown::Both);
 }
 
 /// Reads a request or response, including its size.

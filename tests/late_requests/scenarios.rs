@@ -147,7 +147,7 @@ impl Scenario {
     pub fn run(&self, cluster: &mut ProxiedCluster, client: &mut ClientProcess, movement: Move) -> Result<(), String> {
         let name = format!("{}-{movement:?}", self.name);
         cluster.create_output_topic(&name);
-        client.run(&[&format!("open {name}")])?;
+        client.run(&[&format!("connect {name}"), "init", "join"])?;
         let mut trial = Trial { cluster, client, name, movement, is_open: true };
         let result = (self.steps)(&mut trial);
         result.and(trial.close())

@@ -12,17 +12,21 @@ globalThis.console = new Console(process.stderr);
  * @param {string} name
  * @returns {Promise<Commands>}
  */
-async function open(name) {
+async function connect(name) {
   const kafka = new Kafka({ brokers: process.argv[2].split(",") });
   const producer = kafka.producer({ transactionalId: name, idempotent: true, maxInFlightRequests: 1 });
   // Disconnecting waits for the current fetch, which takes 5 s by default.
   const consumer = kafka.consumer({ groupId: name, maxWaitTimeInMs: 200 });
   await producer.connect();
-  await consumer.subscribe({ topic: "input" });
-  await consumer.run({ autoCommit: false, eachMessage: async () => {} });
   /** @type {import("kafkajs").Transaction} */
   let transaction;
   return {
+    // KafkaJS initializes a producer in its first transaction.
+    init: async () => {},
+    join: async () => {
+      await consumer.subscribe({ topic: "input" });
+      await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+    },
     "commit-offset": (offset) => consumer.commitOffsets([{ topic: "input", partition: 0, offset }]),
     begin: async () => (transaction = await producer.transaction()),
     send: (partition, value) => transaction.send({ topic: name, messages: [{ partition: Number(partition), value }] }),
@@ -44,8 +48,8 @@ async function main() {
   for await (const line of createInterface({ input: process.stdin })) {
     const [command, ...parameters] = line.split(" ");
     try {
-      if (command === "open") {
-        commands = await open(parameters[0]);
+      if (command === "connect") {
+        commands = await connect(parameters[0]);
       } else {
         await commands[command](...parameters);
       }

@@ -10,8 +10,11 @@ class Application:
         self.name = name
         self.producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": name})
         self.consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": name, "enable.auto.commit": False})
+        self.producer.list_topics(name)
+        self.consumer.committed(input_at("0"))
+
+    def join(self) -> None:
         self.consumer.subscribe(["input"])
-        self.producer.init_transactions()
         while not self.consumer.assignment():
             self.consumer.poll(0.02)
         # If FindCoordinator waits behind a fetch, librdkafka fails the retry of a commit before sending it, and looks
@@ -20,6 +23,10 @@ class Application:
 
     def run(self, command: list[str]) -> None:
         match command:
+            case ["init"]:
+                self.producer.init_transactions()
+            case ["join"]:
+                self.join()
             case ["commit-offset", offset]:
                 self.consumer.commit(offsets=input_at(offset), asynchronous=False)
             case ["begin"]:
@@ -47,7 +54,7 @@ def main() -> None:
     for line in sys.stdin:
         command = line.split()
         try:
-            if command[0] == "open":
+            if command[0] == "connect":
                 application = Application(sys.argv[1], command[1])
             else:
                 application.run(command)

@@ -132,10 +132,10 @@ impl ClientConnection {
         if !self.state.broker_status.is_admitted() && api.key != ApiKey::ApiVersions {
             return startup_gate::reject(&context, api.key, &mut call);
         }
-        let kind = context.client_kind();
-        self.failures.on_request(kind, api.key);
+        let library = context.library();
+        self.failures.on_request(library, api.key);
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
-        let mut response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && kind.may_be_redirected() {
+        let mut response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && library.may_be_redirected {
             true => context.clone().unless_abandoned((api.begin)(context, call)),
             false => (api.begin)(context, call),
         };
@@ -167,7 +167,7 @@ impl ConnectionDispatcher for ClientConnection {
             return Poll::Ready(());
         }
         let Some(software) = self.shared.software.get() else { return Poll::Pending };
-        let client = Client { kind: software.kind, connected_at: self.peer.connected_at };
+        let client = Client { library: software.library, connected_at: self.peer.connected_at };
         self.failures.poll(cx, &self.state, client, &self.shared.produced)
     }
 

@@ -9,7 +9,7 @@ use futures::task::AtomicWaker;
 
 use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
-use super::steering::Disconnect;
+use super::steering::{Disconnect, Liveness};
 use crate::clients::{Clients, SharedActivity};
 use crate::coordinator::CommitOrder;
 use crate::share::ShareConnection;
@@ -25,6 +25,7 @@ pub struct ConnectionState {
     pub share: ShareConnection,
     /// Whether the client has closed the connection.
     pub is_closed: AtomicBool,
+    pub liveness: Liveness,
     pub disconnect: Disconnect,
     pub lookups: QueuedLookups,
     pub activity: Arc<SharedActivity>,

@@ -14,15 +14,13 @@ use super::fetch_sessions::FetchSessions;
 use crate::clients::Clients;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
-use crate::coordinator::{
-    CLOCK, CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService,
-};
+use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
 use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
 use crate::quotas::{CallerQuotas, ClientQuotas};
 use crate::schemas::SchemaService;
 use crate::share::ShareService;
-use crate::steering::{ClientKind, Prompts};
+use crate::steering::{Library, Prompts};
 use crate::telemetry::ClientMetrics;
 use raftsman_replica_manager::ReplicaManager;
 
@@ -46,9 +44,9 @@ impl Context {
         AdvertisedHosts::new(&self.state.config, &self.peer, image)
     }
 
-    pub(super) fn client_kind(&self) -> ClientKind {
-        let unnamed = || ClientKind::of_client_id(self.caller.client_id.as_deref().unwrap_or_default());
-        self.connection.software.get().map_or_else(unnamed, |software| software.kind)
+    pub(super) fn library(&self) -> &'static Library {
+        let unnamed = || Library::of_client_id(self.caller.client_id.as_deref().unwrap_or_default());
+        self.connection.software.get().map_or_else(unnamed, |software| software.library)
     }
 
     /// Records a completed change in the audit log. `change` returns the description of the change.
@@ -63,19 +61,8 @@ impl Context {
             principal: self.caller.principal.clone(),
             client_id: self.caller.client_id.as_deref().map(Str::copy_from).unwrap_or_default(),
             client_host: Str::from(format!("/{}", self.peer.address.ip())),
-            connected_at: (self.caller.principal != Principal::Node).then(|| CLOCK.time_of(self.peer.connected_at)),
-            is_retried: true,
-            keeps_positions: self.connection.software.get().is_some_and(|software| &*software.name == "kafka-python"),
-        }
-    }
-
-    /// Like [`request_context`](Self::request_context), for a request of a transactional producer. KafkaJS does not
-    /// retry such a request if its connection closes. KafkaJS is recognized because it sends no software name, and uses
-    /// version 1 of all these APIs.
-    pub(super) fn producer_context(&self, version: i16) -> RequestContext {
-        RequestContext {
-            is_retried: version != 1 || self.connection.software.get().is_some(),
-            ..self.request_context(version)
+            connected_at: (self.caller.principal != Principal::Node).then(|| self.opened_at()),
+            keeps_positions: self.library().keeps_positions,
         }
     }
 }

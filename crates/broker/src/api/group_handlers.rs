@@ -101,7 +101,7 @@ pub(super) async fn ask_or_reject(
     version: i16,
 ) -> Reply {
     match checked {
-        Ok(()) => ctx.state.coordinator.ask(&ctx.request_context(version), request).await,
+        Ok(()) => ctx.ask_groups(request, version).await,
         Err(error) => request.rejection(version, error),
     }
 }
@@ -111,12 +111,11 @@ pub(super) fn subscriber(ctx: &Context) -> Subscriber {
 }
 
 /// The reason for closing the connection if the coordinator's reply has no response for the request. That is the case
-/// for a late request, which a newer connection may have overtaken. A late request gets no error response, because a
-/// client that is still connected would retry it on the same connection forever.
+/// for a late request, which a newer connection may have overtaken.
 pub(super) fn close_reason(api: &str, reply: &Reply) -> CloseReason {
     CloseReason::because(match reply {
         Reply::Late(late) => {
-            format!("a newer connection may have overtaken its {api} for the group {:?}", late.group_id)
+            format!("a newer connection may have overtaken its {api} for the group {:?}", late.id)
         }
         other => format!("unexpected coordinator response to {api}: {other:?}"),
     })

@@ -6,17 +6,21 @@ use std::task::{self, Poll, ready};
 
 use futures::FutureExt;
 use futures::task::AtomicWaker;
+use raftsman_coordinator::runtime::Suspicion;
+use raftsman_coordinator::{groups, transactions};
+use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, sleep_until, timeout_at};
 use raftsman_metadata::MetadataImage;
 use raftsman_net::ResponseFuture;
 use raftsman_protocol::{ApiKey, Str};
-use raftsman_types::{BrokerId, LeaderEpoch, TopicId};
+use raftsman_types::{BrokerId, LeaderEpoch, MonotonicTime, TopicId};
 use tokio::sync::oneshot;
 
 use super::produce_queue::ProduceHistory;
 use super::{BrokerState, CloseReason, Context};
-use crate::steering::ClientKind;
-use crate::steering::rules::{Client, Occasion, Prompt, Steering, Usage, steer};
+use crate::coordinator::CLOCK;
+use crate::steering::Library;
+use crate::steering::rules::{Client, Occasion, Prompt, Steering, Suspect, Usage, steer};
 
 /// Closes a connection after its running requests, so that the client looks its brokers up again.
 #[derive(Default)]
@@ -37,6 +41,17 @@ impl Disconnect {
     }
 }
 
+/// What the suspected requests of a connection have shown.
+#[derive(Default)]
+pub struct Liveness(Mutex<Confirmation>);
+
+#[derive(Default)]
+struct Confirmation {
+    /// When the client was last found to be still using the connection.
+    at: Option<Instant>,
+    waited_at: Option<Instant>,
+}
+
 impl BrokerState {
     fn steer(&self, client: Client, occasion: Occasion<'_>) -> Steering {
         self.metadata.peers().read(|peers| steer(client, occasion, peers, Instant::now()))
@@ -45,7 +60,7 @@ impl BrokerState {
 
 impl Context {
     pub(super) fn steer(&self, occasion: Occasion<'_>) -> Steering {
-        self.state.steer(Client { kind: self.client_kind(), connected_at: self.peer.connected_at }, occasion)
+        self.state.steer(Client { library: self.library(), connected_at: self.peer.connected_at }, occasion)
     }
 
     /// Steers the client before a response is sent.
@@ -59,6 +74,56 @@ impl Context {
             Steering::Serve | Steering::Delay(_) => {}
         }
         Ok(())
+    }
+
+    /// The time at which coordinators take the connection to have been opened. A confirmed connection counts as new.
+    pub(super) fn opened_at(&self) -> MonotonicTime {
+        CLOCK.time_of(self.connection.liveness.0.lock().at.unwrap_or(self.peer.connected_at))
+    }
+
+    /// Whether a request that a coordinator has taken for a late one is to be passed to the coordinator again.
+    pub(super) async fn confirm(&self, suspicion: Suspicion, is_from_outside: bool) -> bool {
+        let (since, mut waited_at) = (Instant::now(), self.connection.liveness.0.lock().waited_at);
+        let earlier = waited_at;
+        loop {
+            let is_closed = self.connection.is_closed.load(Ordering::Relaxed);
+            match self.steer(Occasion::Late(Suspect {
+                suspicion,
+                since,
+                is_from_outside,
+                is_closed,
+                waited_at: earlier,
+            })) {
+                Steering::Delay(until) => {
+                    waited_at = Some(since);
+                    sleep_until(until).await;
+                }
+                Steering::Close => return false,
+                Steering::Serve | Steering::ServeAndClose => break,
+            }
+        }
+        *self.connection.liveness.0.lock() = Confirmation { at: Some(Instant::now()), waited_at };
+        true
+    }
+
+    /// Asks the group coordinator. The reply is `Late` only if the connection has to be closed.
+    pub(super) async fn ask_groups(&self, request: &groups::Request, version: i16) -> groups::Reply {
+        loop {
+            match self.state.coordinator.ask(&self.request_context(version), request).await {
+                groups::Reply::Late(late) if self.confirm(late.suspicion, false).await => {}
+                reply => return reply,
+            }
+        }
+    }
+
+    /// Like [`ask_groups`](Self::ask_groups), for the transaction coordinator.
+    pub(super) async fn ask_transactions(&self, request: &transactions::Request, version: i16) -> transactions::Reply {
+        loop {
+            match self.state.transactions.ask(&self.request_context(version), request).await {
+                transactions::Reply::Late(late) if self.confirm(late.suspicion, false).await => {}
+                reply => return reply,
+            }
+        }
     }
 
     /// Completes when a request that is still waiting should be given up.
@@ -121,11 +186,10 @@ pub(super) struct FailureWatch {
 }
 
 impl FailureWatch {
-    pub(super) fn on_request(&mut self, kind: ClientKind, key: ApiKey) {
-        // Only librdkafka is prompted to refresh its metadata, so the requests of other clients need not read the
-        // clock.
+    pub(super) fn on_request(&mut self, library: &Library, key: ApiKey) {
+        // Other clients are never prompted, so their requests need not read the clock.
         match key {
-            _ if kind != ClientKind::Librdkafka => {}
+            _ if !library.refreshes_on_close => {}
             ApiKey::Metadata => self.usage.refreshed_at = Some(Instant::now()),
             ApiKey::Produce | ApiKey::Fetch => {
                 (self.usage.used_at, self.is_producer) = (Some(Instant::now()), key == ApiKey::Produce);

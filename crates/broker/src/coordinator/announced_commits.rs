@@ -6,7 +6,6 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftsman_coordinator::transactions::Request;
 use raftsman_env::sync::Mutex;
@@ -16,10 +15,7 @@ use raftsman_types::ProducerId;
 use tokio::sync::oneshot;
 
 use super::OFFSETS_TOPIC;
-
-/// How long after AddOffsetsToTxn the TxnOffsetCommit is overdue. This exceeds the 1 s that librdkafka waits between
-/// coordinator lookups, in case the client's first lookup has failed.
-const OVERDUE_AFTER: Duration = Duration::from_millis(1300);
+use crate::steering::waits;
 
 /// The producers whose TxnOffsetCommit is expected. Dropping a sender ends the wait.
 #[derive(Clone, Default)]
@@ -32,7 +28,7 @@ impl AnnouncedCommits {
         self.0.lock().insert(producer, sender);
         let expected = self.0.clone();
         raftsman_env::task::spawn(async move {
-            if timeout(extend(OVERDUE_AFTER), arrived).await.is_err() {
+            if timeout(extend(waits::ANNOUNCED_COMMIT), arrived).await.is_err() {
                 expected.lock().remove(&producer);
                 on_overdue();
             }

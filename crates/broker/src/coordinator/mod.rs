@@ -37,7 +37,7 @@ use raftsman_coordinator::runtime::Machine;
 use raftsman_coordinator::share_state::ShareState;
 use raftsman_coordinator::transactions::Transactions;
 
-pub use commit_order::{CommitConnection, CommitOrder};
+pub use commit_order::CommitOrder;
 use coordinator_log::CoordinatorLog;
 pub use loader::is_readable;
 pub use markers::MarkerWriter;

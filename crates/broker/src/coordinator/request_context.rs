@@ -19,9 +19,6 @@ pub struct RequestContext {
     /// When the client's connection was opened. If this is `None`, the request is never treated as late (overtaken by a
     /// newer connection).
     pub connected_at: Option<MonotonicTime>,
-    /// Whether the client retries the request if its connection is closed. If not, the request is not treated as late
-    /// merely because its connection is older than the shard.
-    pub is_retried: bool,
     /// See [`Origin::keeps_positions`].
     pub keeps_positions: bool,
 }
@@ -35,15 +32,13 @@ impl RequestContext {
             client_id: Str::default(),
             client_host: Str::default(),
             connected_at: None,
-            is_retried: true,
             keeps_positions: false,
         }
     }
 
     /// The sender as seen by a shard that began to load at `load_started_at`.
     pub(super) fn origin(&self, request: RequestId, load_started_at: MonotonicTime) -> Origin {
-        let connection =
-            |opened_at| Connection { opened_at, predates_load: self.is_retried && opened_at < load_started_at };
+        let connection = |opened_at| Connection { opened_at, predates_load: opened_at < load_started_at };
         Origin {
             request,
             version: self.version,

@@ -23,15 +23,11 @@ use super::shard_driver::{ShardDriver, ShardReply};
 use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;
+use crate::steering::waits;
 
 /// The upper bound on the number of coordinator partitions that are loaded from their logs concurrently. The actual
 /// limit is half the number of cores, but at least two.
 const MAX_CONCURRENT_LOADS: usize = 32;
-/// How long a request waits if the coordinator's internal topic does not exist yet, or its partition has no leader.
-const CREATION_WAIT: Duration = Duration::from_secs(2);
-/// How long a request waits for this broker to become the coordinator. A client may learn of the election before the
-/// broker does.
-const ELECTION_WAIT: Duration = Duration::from_millis(50);
 
 /// The error for a request whose [`ShardDriver`] was dropped without responding. This happens only at shutdown.
 const SHUTDOWN_ERROR: ErrorCode = ErrorCode::NotCoordinator;
@@ -162,8 +158,10 @@ impl<M: Machine> Runtime<M> {
         self.wait_while(|| match self.driver_of(name) {
             Ok(driver) if driver.is_loading() => Some(self.response_timeout),
             Ok(driver) if self.log.is_serving(driver.at, driver.leader_epoch) => None,
-            Err(_) if leader_of::<M>(&self.image(), name).is_none() => Some(CREATION_WAIT.min(self.response_timeout)),
-            _ => Some(ELECTION_WAIT),
+            Err(_) if leader_of::<M>(&self.image(), name).is_none() => {
+                Some(waits::COORDINATOR_CREATION.min(self.response_timeout))
+            }
+            _ => Some(waits::COORDINATOR_ELECTION),
         })
         .await;
     }

@@ -6,6 +6,7 @@ use futures::future::BoxFuture;
 use raftsman_coordinator::groups::{
     self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
 };
+use raftsman_coordinator::runtime::Suspicion;
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::time::Instant;
 use raftsman_metadata::{MetadataDelta, MetadataImage};
@@ -16,7 +17,7 @@ use tokio::sync::{Mutex, oneshot};
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
 use super::shard_driver::{ShardDriver, ShardReply};
-use super::{CLOCK, CommitConnection, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
+use super::{CLOCK, CommitOrder, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::BrokerConfig;
 
 /// A function that creates topics. It returns an error message if any topic still does not exist afterwards.
@@ -104,25 +105,27 @@ impl CoordinatorService {
 
     /// Like [`ask`](Self::ask), but the commits of a connection reach their shards in the order of their first polls.
     /// They wait for their records concurrently, and so share a flush.
-    pub async fn ask_in_order(
+    ///
+    /// `confirm` decides whether a commit that seems late is tried again, with a new context.
+    pub async fn ask_in_order<Confirmed: Future<Output = bool>>(
         &self,
-        connection: CommitConnection<'_>,
-        request_context: &RequestContext,
+        order: &CommitOrder,
+        request_context: impl Fn() -> RequestContext,
         request: &Request,
+        confirm: impl Fn(Suspicion) -> Confirmed,
     ) -> Reply {
-        let mut turn = connection.take_turn().await;
-        let response = loop {
+        let turn = order.take_turn().await;
+        let (context, response) = loop {
             self.wait_until_loaded(request).await;
             self.prove_leadership(request).await;
-            let connected_at = turn.or(request_context.connected_at);
-            let response = self.put(&RequestContext { connected_at, ..request_context.clone() }, request, None);
-            match &response {
-                Ok(Ok(Reply::Late(late))) if connection.confirm(&mut turn, request, late).await => {}
-                _ => break response,
+            let context = request_context();
+            match self.put(&context, request, None) {
+                Ok(Ok(Reply::Late(late))) if confirm(late.suspicion).await => {}
+                response => break (context, response),
             }
         };
         drop(turn);
-        self.response_or_rejection(request_context, request, response).await
+        self.response_or_rejection(&context, request, response).await
     }
 
     /// Starts a [`Verification`] for a transactional offset commit. Call this before asking the transaction coordinator

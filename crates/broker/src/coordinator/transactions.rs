@@ -19,14 +19,10 @@ use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::{CLOCK, CoordinatorService, MarkerWriter, RequestContext, timer};
 use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
+use crate::steering::waits;
 
 /// How long a request waits for its shard's response. Clients retry after a timeout.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long Produce and TxnOffsetCommit wait while the transaction coordinator moves to another broker.
-const COORDINATOR_MOVE_WAIT: Duration = Duration::from_secs(3);
-/// How long Produce and TxnOffsetCommit retry while the producer's previous transaction is still ending. The time that
-/// a request waits inside the transaction coordinator counts towards this limit.
-const TRANSACTION_END_WAIT: Duration = Duration::from_secs(1);
 /// The backoff before retrying a request to a transaction coordinator. A metadata update ends the backoff early.
 const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 
@@ -224,10 +220,10 @@ fn retry_timeout(image: &MetadataImage, partition: &Partition, error: ErrorCode)
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
         | ErrorCode::CoordinatorLoadInProgress
-        | ErrorCode::NetworkException => Some(COORDINATOR_MOVE_WAIT),
+        | ErrorCode::NetworkException => Some(waits::COORDINATOR_MOVE),
         // If this broker knows the partition, retry: the coordinator's metadata does not have the new topic yet.
-        ErrorCode::UnknownTopicOrPartition => has_partition(image, partition).then_some(COORDINATOR_MOVE_WAIT),
-        ErrorCode::ConcurrentTransactions => Some(TRANSACTION_END_WAIT),
+        ErrorCode::UnknownTopicOrPartition => has_partition(image, partition).then_some(waits::COORDINATOR_MOVE),
+        ErrorCode::ConcurrentTransactions => Some(waits::TRANSACTION_END),
         _ => None,
     }
 }

@@ -8,7 +8,8 @@ use raftsman_net::overload::extend;
 use raftsman_types::BrokerId;
 use rand::seq::SliceRandom;
 
-use super::rules::{self, GRACE, LISTED_AFTER_FENCING};
+use super::rules::{self, LISTED_AFTER_FENCING};
+use super::waits::GRACE;
 use super::{Leadership, PeerTable, Prompts};
 use crate::api::BrokerState;
 use crate::cluster::MetadataCache;

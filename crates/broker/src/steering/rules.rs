@@ -2,19 +2,15 @@
 
 use std::time::Duration;
 
+use raftsman_coordinator::runtime::Suspicion;
 use raftsman_env::time::Instant;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::BrokerId;
 
-use super::{ClientKind, Leadership, PeerTable};
+use super::libraries::Repeats;
+use super::waits::{self, GRACE};
+use super::{Leadership, Library, PeerTable};
 
-/// The time that a controller failover, a new connection and a running request each get to finish.
-pub const GRACE: Duration = Duration::from_secs(1);
-/// A client may notice a dead leader before this broker does, because a killed process needs some tens of milliseconds to
-/// close its connections. A refresh waits this long for the broker to notice too.
-const LOSS_DETECTION_WAIT: Duration = Duration::from_millis(40);
-/// How long a refresh waits for a new leader, if this broker has lost its connection to the old one.
-const ELECTION_WAIT: Duration = Duration::from_millis(600);
 /// How long Metadata responses for librdkafka list a fenced broker. It is not reported as any partition's leader.
 pub(crate) const LISTED_AFTER_FENCING: Duration = Duration::from_secs(5);
 /// How much later than this broker the other brokers may learn of a failure.
@@ -35,7 +31,7 @@ pub(crate) enum Steering {
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Client {
-    pub kind: ClientKind,
+    pub library: &'static Library,
     pub connected_at: Instant,
 }
 
@@ -56,6 +52,20 @@ pub(crate) enum Occasion<'a> {
     MissingCommit,
     /// Another broker has failed.
     Failure(Prompt, Usage),
+    /// A coordinator suspects that the client has given up a request, and carried on over a newer connection.
+    Late(Suspect),
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Suspect {
+    pub suspicion: Suspicion,
+    pub since: Instant,
+    /// Whether the request is an offset commit from outside the group.
+    pub is_from_outside: bool,
+    /// Whether the client has closed the connection.
+    pub is_closed: bool,
+    /// When an earlier request of the connection has waited for the close, in vain.
+    pub waited_at: Option<Instant>,
 }
 
 /// Asks a connection whether its client has to learn of a failed broker.
@@ -78,23 +88,23 @@ pub(crate) struct Usage {
 }
 
 pub(crate) fn steer(client: Client, occasion: Occasion<'_>, peers: &PeerTable, now: Instant) -> Steering {
-    let is_librdkafka = client.kind == ClientKind::Librdkafka;
+    let library = client.library;
     let was_bootstrapping = |at| at < client.connected_at + GRACE;
-    let is_redirected = |requested| client.kind.may_be_redirected() && is_better_off_elsewhere(requested, peers);
+    let is_redirected = |requested| library.may_be_redirected && is_better_off_elsewhere(requested, peers);
     match occasion {
         Occasion::Refresh { asked_at, other_leaders, have_changed } if !was_bootstrapping(asked_at) => {
             // A client usually refreshes because it has lost a leader, and does so before a new one can be elected. If
             // the response names the old leader, librdkafka does not ask again for a second.
-            if other_leaders.iter().any(|id| peers.was_disconnected_within(*id, ELECTION_WAIT, now)) {
-                delay(asked_at + ELECTION_WAIT, now, Steering::Serve)
-            } else if have_changed || other_leaders.is_empty() {
+            if other_leaders.iter().any(|id| peers.was_disconnected_within(*id, waits::LEADER_ELECTION, now)) {
+                delay(asked_at + waits::LEADER_ELECTION, now, Steering::Serve)
+            } else if have_changed || other_leaders.is_empty() || !library.tolerates_delays {
                 Steering::Serve
             } else {
-                delay(asked_at + LOSS_DETECTION_WAIT, now, Steering::Serve)
+                delay(asked_at + waits::LOSS_DETECTION, now, Steering::Serve)
             }
         }
         // librdkafka would discard all its brokers, including the bootstrap servers.
-        Occasion::NoBrokers if is_librdkafka => Steering::Close,
+        Occasion::NoBrokers if library.discards_omitted_brokers => Steering::Close,
         // An error would make librdkafka forget the new coordinator that another broker has just named.
         Occasion::Coordinator(Leadership::Lost) if is_redirected(Leadership::Lost) => Steering::Close,
         // Respond before closing the connection, because the other brokers may have no newer metadata.
@@ -107,11 +117,32 @@ pub(crate) fn steer(client: Client, occasion: Occasion<'_>, peers: &PeerTable, n
             Some(isolated) => delay(since.max(isolated) + GRACE, now, Steering::Close),
             None => Steering::Serve,
         },
-        Occasion::MissingCommit if is_librdkafka => Steering::ServeAndClose,
-        Occasion::Failure(prompt, usage) if is_librdkafka && must_refresh(prompt, usage, peers) => {
+        Occasion::MissingCommit if library.refreshes_on_close => Steering::ServeAndClose,
+        Occasion::Failure(prompt, usage) if library.refreshes_on_close && must_refresh(prompt, usage, peers) => {
             Steering::ServeAndClose
         }
+        Occasion::Late(suspect) => judge(suspect, library, now),
         _ => Steering::Serve,
+    }
+}
+
+/// A late request gets no error response, because a live client would repeat it on the same connection forever.
+///
+/// Only the client's own close proves that a request is late. A broker does not wait for that proof if the client repeats
+/// the request, unless two healthy clients would keep disconnecting each other.
+fn judge(suspect: Suspect, library: &Library, now: Instant) -> Steering {
+    let is_repeated = match library.repeats {
+        Repeats::Nothing => false,
+        Repeats::MembersAndProducers => !suspect.is_from_outside,
+        Repeats::Everything => true,
+    };
+    let has_waited = suspect.waited_at.is_some_and(|at| suspect.since < at + waits::CLIENT_CLOSE_PERIOD);
+    if suspect.is_closed || is_repeated && suspect.suspicion != Suspicion::OvertakenByAnyClient {
+        Steering::Close
+    } else if library.tolerates_delays && !has_waited {
+        delay(suspect.since + waits::CLIENT_CLOSE, now, Steering::Serve)
+    } else {
+        Steering::Serve
     }
 }
 
@@ -159,12 +190,12 @@ pub(super) fn prompt(image: &MetadataImage, this_broker: BrokerId, failed: Broke
 /// about a second. Its admin client contacts every listed broker, so a stopped broker is listed only if the request
 /// names topics. Java's share consumer needs the opposite: it stays with a failed leader until that is omitted.
 pub(crate) fn is_listed(
-    kind: ClientKind,
+    library: &Library,
     names_topics: bool,
     broker: BrokerId,
     peers: &PeerTable,
     now: Instant,
 ) -> bool {
     let recent = peers.fencing(broker).filter(|fencing| now < fencing.at + LISTED_AFTER_FENCING);
-    kind == ClientKind::Librdkafka && recent.is_some_and(|fencing| fencing.is_failure || names_topics)
+    library.discards_omitted_brokers && recent.is_some_and(|fencing| fencing.is_failure || names_topics)
 }

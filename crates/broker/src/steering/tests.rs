@@ -5,9 +5,9 @@ use raftsman_metadata::BrokerState::{self, Fenced, Unfenced};
 use raftsman_metadata::MetadataImage;
 use raftsman_types::BrokerId;
 
-use super::ClientKind::{self, Librdkafka, Other, Raftsman};
 use super::Leadership::{self, Confirmed, Lost, Sole};
 use super::PeerTable;
+use super::libraries::{LIBRDKAFKA, Library, RAFTSMAN, UNKNOWN};
 use super::rules::Steering::{Close, Delay, Serve, ServeAndClose};
 use super::rules::{Client, Occasion, Prompt, Steering, Usage, prompt, steer};
 use crate::api::tests::broker;
@@ -29,8 +29,8 @@ impl Scene {
         self.start + Duration::from_millis(ms)
     }
 
-    fn steer(&self, kind: ClientKind, occasion: Occasion<'_>, ms: u64) -> Steering {
-        steer(Client { kind, connected_at: self.start }, occasion, &self.peers, self.at(ms))
+    fn steer(&self, library: &'static Library, occasion: Occasion<'_>, ms: u64) -> Steering {
+        steer(Client { library, connected_at: self.start }, occasion, &self.peers, self.at(ms))
     }
 
     fn change_state(&mut self, before: BrokerState, after: BrokerState, ms: u64) {
@@ -61,10 +61,10 @@ fn only_clients_that_the_broker_cannot_serve_are_redirected() {
         ("an isolated rack with all replicas of another topic", Lost, Confirmed, ServeAndClose),
     ] {
         let (mut scene, lookup) = (Scene::new(), Occasion::Metadata(requested));
-        assert_eq!(scene.steer(Other, lookup, 1000), Serve, "{case}, with a controller");
+        assert_eq!(scene.steer(&UNKNOWN, lookup, 1000), Serve, "{case}, with a controller");
         scene.peers.set_isolation(Some(all), scene.start);
-        assert_eq!(scene.steer(Other, lookup, 1000), expected, "{case}");
-        assert_eq!([scene.steer(Other, lookup, 999), scene.steer(Raftsman, lookup, 1000)], [Serve; 2], "{case}");
+        assert_eq!(scene.steer(&UNKNOWN, lookup, 1000), expected, "{case}");
+        assert_eq!([scene.steer(&UNKNOWN, lookup, 999), scene.steer(&RAFTSMAN, lookup, 1000)], [Serve; 2], "{case}");
     }
 }
 
@@ -74,11 +74,11 @@ fn a_request_is_given_up_after_it_has_waited_for_a_second_in_isolation() {
     let [early, late] = [0, 2500].map(|ms| Occasion::Waiting { since: scene.at(ms) });
     for (leadership, ms) in [(Confirmed, 1000), (Lost, 2000), (Leadership::None, 2400)] {
         scene.peers.set_isolation(Some(leadership), scene.at(ms));
-        assert_eq!(scene.steer(Other, early, ms), if ms < 2000 { Serve } else { Delay(scene.at(3000)) });
+        assert_eq!(scene.steer(&UNKNOWN, early, ms), if ms < 2000 { Serve } else { Delay(scene.at(3000)) });
     }
-    assert_eq!([early, late].map(|it| scene.steer(Other, it, 3000)), [Close, Delay(scene.at(3500))]);
+    assert_eq!([early, late].map(|it| scene.steer(&UNKNOWN, it, 3000)), [Close, Delay(scene.at(3500))]);
     scene.peers.set_isolation(None, scene.at(3200));
-    assert_eq!(scene.steer(Other, late, 3500), Serve);
+    assert_eq!(scene.steer(&UNKNOWN, late, 3500), Serve);
 }
 
 #[test]
@@ -86,13 +86,14 @@ fn a_refresh_waits_for_a_new_leader_only_if_the_old_one_may_have_failed() {
     let mut scene = Scene::new();
     let asked_at = scene.at(2000);
     let refresh = |other_leaders, have_changed| Occasion::Refresh { asked_at, other_leaders, have_changed };
-    assert_eq!(scene.steer(Other, refresh(&[], false), 2000), Serve);
-    assert_eq!(scene.steer(Other, refresh(&[FAILED], false), 2000), Delay(scene.at(2040)));
-    assert_eq!(scene.steer(Other, refresh(&[FAILED], false), 2040), Serve);
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[], false), 2000), Serve);
+    assert_eq!(scene.steer(&UNKNOWN, refresh(&[FAILED], false), 2000), Serve);
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[FAILED], false), 2000), Delay(scene.at(2040)));
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[FAILED], false), 2040), Serve);
     scene.peers.on_disconnected(FAILED, scene.at(2030));
-    assert_eq!(scene.steer(Other, refresh(&[BrokerId(3), FAILED], true), 2040), Delay(scene.at(2600)));
-    assert_eq!(scene.steer(Other, refresh(&[BrokerId(3)], true), 2035), Serve);
-    assert_eq!(scene.steer(Other, refresh(&[FAILED], false), 2600), Serve);
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[BrokerId(3), FAILED], true), 2040), Delay(scene.at(2600)));
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[BrokerId(3)], true), 2035), Serve);
+    assert_eq!(scene.steer(&LIBRDKAFKA, refresh(&[FAILED], false), 2600), Serve);
 }
 
 #[test]
@@ -102,17 +103,17 @@ fn a_silent_failure_closes_the_connections_whose_clients_can_and_must_refresh() 
     let (before, after) = (Some(scene.at(5999)), Some(scene.at(6000)));
     let stale = Usage { refreshed_at: before, used_at: before, may_duplicate: false };
     let failure = |spares_quiet, usage| Occasion::Failure(Prompt { broker: FAILED, spares_quiet }, usage);
-    assert_eq!(scene.steer(Librdkafka, failure(false, stale), 7000), Serve, "the broker has not been probed");
+    assert_eq!(scene.steer(&LIBRDKAFKA, failure(false, stale), 7000), Serve, "the broker has not been probed");
     let (_, fencing) = scene.peers.unprobed()[0];
     scene.peers.on_probe(FAILED, fencing, true);
     for (case, kind, occasion, expected) in [
-        ("stale metadata", Librdkafka, failure(false, stale), ServeAndClose),
-        ("another library", Other, failure(false, stale), Serve),
-        ("current metadata", Librdkafka, failure(false, Usage { refreshed_at: after, ..stale }), Serve),
-        ("no idempotence", Librdkafka, failure(false, Usage { may_duplicate: true, ..stale }), Serve),
-        ("a coordinator's connection", Librdkafka, failure(false, Usage { used_at: None, ..stale }), Serve),
-        ("quiet at a second broker", Librdkafka, failure(true, stale), Serve),
-        ("busy at a second broker", Librdkafka, failure(true, Usage { used_at: after, ..stale }), ServeAndClose),
+        ("stale metadata", &LIBRDKAFKA, failure(false, stale), ServeAndClose),
+        ("another library", &UNKNOWN, failure(false, stale), Serve),
+        ("current metadata", &LIBRDKAFKA, failure(false, Usage { refreshed_at: after, ..stale }), Serve),
+        ("no idempotence", &LIBRDKAFKA, failure(false, Usage { may_duplicate: true, ..stale }), Serve),
+        ("a coordinator's connection", &LIBRDKAFKA, failure(false, Usage { used_at: None, ..stale }), Serve),
+        ("quiet at a second broker", &LIBRDKAFKA, failure(true, stale), Serve),
+        ("busy at a second broker", &LIBRDKAFKA, failure(true, Usage { used_at: after, ..stale }), ServeAndClose),
     ] {
         assert_eq!(scene.steer(kind, occasion, 7000), expected, "{case}");
     }
@@ -120,7 +121,7 @@ fn a_silent_failure_closes_the_connections_whose_clients_can_and_must_refresh() 
     assert_eq!(scene.peers.last_return(), Some(scene.at(7000)));
     scene.change_state(Unfenced, Fenced, 7100);
     scene.peers.on_probe(FAILED, fencing, true);
-    assert_eq!(scene.steer(Librdkafka, failure(false, stale), 7200), Serve, "the probe was for the earlier failure");
+    assert_eq!(scene.steer(&LIBRDKAFKA, failure(false, stale), 7200), Serve, "the probe was for the earlier failure");
 }
 
 #[test]
@@ -129,4 +130,26 @@ fn brokers_prompt_in_two_halves() {
     let plans = [(4, 1), (4, 2), (4, 3), (4, 4), (2, 1)].map(|(brokers, id)| plan(brokers, id));
     let plans = plans.map(|it| it.map(|(delay, prompt)| (delay.as_secs(), prompt.spares_quiet)));
     assert_eq!(plans, [Some((6, false)), None, Some((8, true)), Some((6, false)), None]);
+}
+
+#[test]
+fn a_suspected_request_is_closed_or_delayed_only_if_that_is_harmless() {
+    use raftsman_coordinator::runtime::Suspicion::{OvertakenByAnyClient, OvertakenBySameClient, PredatesLoad};
+    let scene = Scene::new();
+    let (since, wait) = (scene.at(1000), Delay(scene.at(1250)));
+    for (suspicion, is_from_outside, expected) in [
+        (OvertakenBySameClient, false, [Close, Close, Serve]),
+        (PredatesLoad, false, [Close, Close, Serve]),
+        (PredatesLoad, true, [Close, wait, Serve]),
+        (OvertakenByAnyClient, false, [wait, wait, Serve]),
+        (OvertakenByAnyClient, true, [wait, wait, Serve]),
+    ] {
+        let suspect = super::rules::Suspect { suspicion, since, is_from_outside, is_closed: false, waited_at: None };
+        let steer =
+            |suspect, ms| [&RAFTSMAN, &LIBRDKAFKA, &UNKNOWN].map(|it| scene.steer(it, Occasion::Late(suspect), ms));
+        let without_wait = expected.map(|it| if it == wait { Serve } else { it });
+        assert_eq!([steer(suspect, 1000), steer(suspect, 1250)], [expected, without_wait], "{suspect:?}");
+        assert_eq!(steer(super::rules::Suspect { waited_at: Some(scene.start), ..suspect }, 1000), without_wait);
+        assert_eq!(steer(super::rules::Suspect { is_closed: true, ..suspect }, 1000), [Close; 3]);
+    }
 }

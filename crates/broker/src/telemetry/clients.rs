@@ -13,7 +13,7 @@ use raftsman_settings::{ClientTrait, MetricsSubscription};
 use raftsman_types::{ErrorCode, Uuid};
 
 use super::otlp::{Point, decode};
-use crate::steering::{ClientKind, Software};
+use crate::steering::Software;
 
 /// Kafka's `telemetry.max.bytes`.
 pub const MAX_REPORT_BYTES: usize = 1 << 20;
@@ -41,8 +41,11 @@ impl ReportingClient {
     /// because librdkafka prints a line to standard error when it gets a nonzero ID. All other clients get a nonzero
     /// ID, which the Java client requires.
     pub fn first_id(&self, wanted: &Subscription) -> Uuid {
-        let is_librdkafka = self.software.kind == ClientKind::Librdkafka;
-        if is_librdkafka && wanted.metrics.is_empty() { Uuid::ZERO } else { self.instance_id }
+        if self.software.library.prints_instance_id && wanted.metrics.is_empty() {
+            Uuid::ZERO
+        } else {
+            self.instance_id
+        }
     }
 }
 

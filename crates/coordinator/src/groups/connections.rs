@@ -16,14 +16,9 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 
 use super::offsets::{as_offset, pending_offsets};
 use super::state::footprint::offset_bytes;
-use super::{EventContext, Late, Record, Request, Stored};
-use crate::runtime::{Budget, Connection, Record as _};
+use super::{EventContext, Record, Request, Stored};
+use crate::runtime::{Budget, Connection, Late, Record as _, Suspicion};
 
-/// If more connections than this are closed for late commits of one offset, the offset probably has several live
-/// writers.
-const MAX_CLOSES: u8 = 2;
-/// The count of an offset's closed connections restarts from zero once the offset's newest connection is this old.
-const CONTEST_MS: u64 = 600_000;
 /// A client is forgotten after at least this many others have used the shard.
 const MAX_RECENT_CLIENTS: usize = 896;
 
@@ -39,7 +34,8 @@ struct Writers {
     newest_ms: u64,
     /// The opening time of the newest connection on which `member` has lowered the offset.
     rewound_ms: u64,
-    closes: u8,
+    /// Whether the newest connection is that of `member`, and not that of a tool or a producer.
+    is_newest_own: bool,
 }
 
 impl OffsetWriters {
@@ -52,7 +48,7 @@ impl OffsetWriters {
         let Sender { connection, member_id, is_transactional } = sender;
         let opened_ms = connection.opened_at.as_millis();
         let member = (!member_id.is_empty()).then(|| NonZeroU32::MIN | self.0.hasher().hash_one(member_id) as u32);
-        let first = Writers { member, newest_ms: opened_ms, rewound_ms: 0, closes: 0 };
+        let first = Writers { member, newest_ms: opened_ms, rewound_ms: 0, is_newest_own: false };
         let mut updates = Vec::with_capacity(records.len());
         for record in records {
             let Some((group, topic, partition, value)) = as_offset(record) else { continue };
@@ -70,18 +66,25 @@ impl OffsetWriters {
             // Do not compare the connections of transactional commits here, because the producers of a pool take turns
             // committing the same offset. `RecentClients` compares each producer with its own connections instead.
             let is_before = |other_ms| !is_transactional && opened_ms < other_ms;
-            let is_older = !has_new_owner && (connection.predates_load || is_before(before.newest_ms));
+            let predates_load = connection.predates_load && known.is_none();
+            let is_older = !has_new_owner && (predates_load || is_before(before.newest_ms));
+            let is_same_member = before.is_newest_own && before.member == member;
             if is_older && current.into_iter().chain(pending()).any(|later| undoes(value, later))
                 || is_before(rewound_ms)
             {
-                let closes =
-                    if ctx.now.monotonic.as_millis() < before.newest_ms + CONTEST_MS { before.closes } else { 0 };
-                self.0.insert(key, Writers { closes: closes.saturating_add(1), ..before });
-                return Err(Late { group_id: group.clone(), is_contested: closes >= MAX_CLOSES });
+                let suspicion = match (predates_load, is_same_member) {
+                    (true, _) => Suspicion::PredatesLoad,
+                    (false, true) => Suspicion::OvertakenBySameClient,
+                    (false, false) => Suspicion::OvertakenByAnyClient,
+                };
+                return Err(Late { id: group.clone(), suspicion });
             }
             let is_rewind = current.is_some_and(|current| value.offset < current.offset);
             let rewound_ms = if is_rewind { opened_ms } else { rewound_ms };
-            updates.push((key, Writers { member, newest_ms: before.newest_ms.max(opened_ms), rewound_ms, ..before }));
+            let is_newest = opened_ms >= before.newest_ms;
+            let is_newest_own = if is_newest { member.is_some() && !is_transactional } else { is_same_member };
+            updates
+                .push((key, Writers { member, newest_ms: before.newest_ms.max(opened_ms), rewound_ms, is_newest_own }));
         }
         self.0.extend(updates);
         Ok(())
@@ -129,23 +132,26 @@ pub(super) struct RecentClients {
 }
 
 impl RecentClients {
-    /// Notes the request's connection, or returns `false` if its client has used a newer one.
-    pub fn admit(&mut self, connection: Connection, request: &Request) -> bool {
-        let Some(key) = self.key_of(request) else { return true };
+    /// Notes the request's connection, unless its client has used a newer one.
+    pub fn admit(&mut self, connection: Connection, request: &Request) -> Result<(), Suspicion> {
+        let Some(key) = self.key_of(request) else { return Ok(()) };
         let opened_ms = connection.opened_at.as_millis();
         if self.recent.get(&key).or(self.earlier.get(&key)).is_some_and(|newest_ms| opened_ms < *newest_ms) {
-            return false;
+            return Err(match request {
+                Request::JoinGroup(join) if join.group_instance_id.is_some() => Suspicion::OvertakenByAnyClient,
+                _ => Suspicion::OvertakenBySameClient,
+            });
         }
         if self.recent.len() == MAX_RECENT_CLIENTS {
             self.earlier = std::mem::take(&mut self.recent);
         }
         self.recent.insert(key, opened_ms);
-        true
+        Ok(())
     }
 
     fn key_of(&self, request: &Request) -> Option<u64> {
         let (id, epoch) = match request {
-            Request::TxnOffsetCommit(producer, _) => return Some(self.hasher.hash_one(producer.id)),
+            Request::TxnOffsetCommit(producer, _) => return Some(self.hasher.hash_one((producer.id, producer.epoch))),
             Request::JoinGroup(join) => (join.group_instance_id.as_ref().unwrap_or(&join.member_id), 0),
             Request::ConsumerGroupHeartbeat(heartbeat, _) => (&heartbeat.member_id, heartbeat.member_epoch),
             Request::ShareGroupHeartbeat(heartbeat) => (&heartbeat.member_id, heartbeat.member_epoch),

@@ -53,7 +53,7 @@ use consumer::{MemberOf, MemberTimers};
 use deleted_topics::DeletedTopics;
 use offset_updates::{OffsetUpdates, changed_topics};
 use rebalances::Rebalances;
-pub use request::{Late, Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
+pub use request::{Reply, Request, ShareGroupTopics, ShareTopicsChange, Subscriber};
 pub use share::NewSharePartitions;
 use share::WatchedGroups;
 pub use state::consumer::{Change, ConsumerGroup, Current};

@@ -23,6 +23,7 @@ use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRespons
 use raftsman_types::{Caller, ErrorCode, Uuid};
 
 use super::CoordinatorConfig;
+use crate::runtime::Late;
 use crate::runtime::TransactionalProducer;
 
 /// A request to the group coordinator. The broker splits requests that name several groups.
@@ -103,17 +104,7 @@ pub enum Reply {
     DescribeWaits(Box<DescribeGroupHistoryResponse>),
     ListGroups(Result<Vec<ListedGroup>, ErrorCode>),
     DeleteGroup(ErrorCode),
-    /// Replaces the response to a late request. The request has had no effect, and its connection has to be closed.
     Late(Late),
-}
-
-/// A request that may be older than a request that the client has sent on a newer connection.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Late {
-    pub group_id: Str,
-    /// Whether commits for the same offset have repeatedly appeared to be late. That happens if several live clients
-    /// commit the offset.
-    pub is_contested: bool,
 }
 
 /// The topics to add to or remove from a share group's topic list when an administrator alters or deletes its offsets.

@@ -20,7 +20,8 @@ use super::offsets::{
 use super::share::share_group;
 use super::state::consumer::ConsumerGroup;
 use super::streams::streams_group;
-use super::{EventContext, Groups, Late, Reply, Request, State, Stored, StreamsGroup, Subject, classic, streams};
+use super::{EventContext, Groups, Reply, Request, State, Stored, StreamsGroup, Subject, classic, streams};
+use crate::runtime::Late;
 use crate::runtime::Origin;
 
 impl Groups {
@@ -30,9 +31,9 @@ impl Groups {
             return;
         }
         let Some(group_id) = request.group_id() else { return self.dispatch(ctx, origin, request, rng) };
-        if origin.connection.is_some_and(|connection| !self.recent_clients.admit(connection, request)) {
-            let late = Late { group_id: group_id.clone(), is_contested: false };
-            return ctx.reply(origin.request, Reply::Late(late));
+        if let Some(Err(suspicion)) = origin.connection.map(|connection| self.recent_clients.admit(connection, request))
+        {
+            return ctx.reply(origin.request, Reply::Late(Late { id: group_id.clone(), suspicion }));
         }
         if request.reads_offsets() {
             ctx.depend_on([Subject::Members(group_id.clone()), Subject::Offsets(group_id.clone())]);

@@ -204,6 +204,26 @@ pub struct Connection {
     pub predates_load: bool,
 }
 
+/// Replaces the response to a request that may be older than one from a newer connection. The request has had no effect.
+/// The broker closes its connection, or passes it again as a request from a new connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Late {
+    /// The group ID or transactional ID.
+    pub id: Str,
+    pub suspicion: Suspicion,
+}
+
+/// Why a request seems late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Suspicion {
+    /// The same member, or the same producer in the same epoch, has used a newer connection.
+    OvertakenBySameClient,
+    /// The newer connection may be another client's, for example that of the instance which a standby replaces.
+    OvertakenByAnyClient,
+    /// The connection is older than the shard, which does not know who wrote what the request would undo.
+    PredatesLoad,
+}
+
 /// A topic that no longer exists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeletedTopic {

@@ -27,7 +27,7 @@ pub use budgets::{Budget, Budgets, Demand, Priority};
 pub use deadlines::Deadlines;
 pub use event_context::EventContext;
 pub(crate) use expiry_schedule::ExpirySchedule;
-pub use machine::{Connection, DeletedTopic, Input, Machine, Origin, Record, RecordError, RequestId};
+pub use machine::{Connection, DeletedTopic, Input, Late, Machine, Origin, Record, RecordError, RequestId, Suspicion};
 pub use partition::partition_for;
 pub use shard::{Effect, Event, Now, Shard, WriteId};
 pub use stored::{Stored, TransactionEnd, TransactionalProducer};

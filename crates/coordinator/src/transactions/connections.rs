@@ -8,11 +8,11 @@
 use std::collections::HashMap;
 
 use raftsman_protocol::Str;
-use raftsman_types::{MonotonicTime, ProducerId};
+use raftsman_types::{MonotonicTime, ProducerEpoch, ProducerId};
 
 use super::end_transaction::EPOCH_BUMPING_VERSION;
 use super::{Request, State, Status, Transaction};
-use crate::runtime::Origin;
+use crate::runtime::{Origin, Suspicion};
 
 /// For each transactional id, the time at which its newest connection was opened.
 #[derive(Debug, Default)]
@@ -21,24 +21,43 @@ pub(super) struct NewestConnections(HashMap<Str, MonotonicTime>);
 impl NewestConnections {
     /// Whether the request may be older than one that the producer has sent on a newer connection, and would then harm
     /// the producer's later work.
-    pub fn is_late(&self, id: &Str, stored: Option<&Transaction>, origin: &Origin, request: &Request) -> bool {
-        let (Some(stored), Some(connection)) = (stored, origin.connection) else { return false };
-        let is_older = self.0.get(id).map(|newest| connection.opened_at < *newest);
+    pub fn suspect(
+        &self,
+        id: &Str,
+        stored: Option<&Transaction>,
+        origin: &Origin,
+        request: &Request,
+    ) -> Option<Suspicion> {
+        let (stored, connection) = (stored?, origin.connection?);
         let is_ongoing = stored.status == Status::Ongoing;
-        match request {
+        // The request of a fenced producer is rejected anyway.
+        let is_current = |producer_id, epoch| (stored.producer.id, stored.producer.epoch) == (producer_id, epoch);
+        let (overtaken, suspects_after_load) = match request {
             // A late EndTxn would end the producer's next transaction.
-            Request::EndTransaction(_) if is_ongoing && origin.version < EPOCH_BUMPING_VERSION => {
-                is_older.unwrap_or(connection.predates_load)
+            Request::EndTransaction(end)
+                if is_ongoing
+                    && origin.version < EPOCH_BUMPING_VERSION
+                    && is_current(ProducerId(end.producer_id), ProducerEpoch(end.producer_epoch)) =>
+            {
+                (Suspicion::OvertakenBySameClient, true)
             }
             // A late InitProducerId would fence the producer. A request with a producer id is harmless, because it is
             // recognized as a retry.
             Request::InitProducerId(request) if ProducerId(request.producer_id) == ProducerId::NONE => {
-                is_older.unwrap_or(connection.predates_load)
+                (Suspicion::OvertakenByAnyClient, true)
             }
             // A late AddPartitionsToTxn would open an empty transaction, whose timeout fences the producer. That loses
             // no data, and so does not justify disconnecting every producer after a failover.
-            Request::AddPartitions(_) if !is_ongoing && is_from_producer(request) => is_older.unwrap_or(false),
-            _ => false,
+            Request::AddPartitions(added)
+                if !is_ongoing && is_from_producer(request) && is_current(added.producer.id, added.producer.epoch) =>
+            {
+                (Suspicion::OvertakenBySameClient, false)
+            }
+            _ => return None,
+        };
+        match self.0.get(id) {
+            Some(newest) => (connection.opened_at < *newest).then_some(overtaken),
+            None => (suspects_after_load && connection.predates_load).then_some(Suspicion::PredatesLoad),
         }
     }
 

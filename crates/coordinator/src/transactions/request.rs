@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::runtime::Late;
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_transactions::TransactionState as DescribedTransaction;
@@ -91,9 +92,7 @@ pub enum Reply {
     EndTransaction(EndTxnResponse),
     Describe(Box<DescribedTransaction>),
     List(Result<Vec<ListedTransaction>, ErrorCode>),
-    /// The request may be older than one that was sent for this transactional id on a newer connection. The request's
-    /// connection must be closed.
-    Late(Str),
+    Late(Late),
 }
 
 /// Requests that the transaction coordinator sends to other nodes.

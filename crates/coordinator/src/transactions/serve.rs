@@ -14,6 +14,7 @@ use super::list::{describe, list};
 use super::record::record_bytes;
 use super::{Call, EventContext, Record, Reply, Request, Status, Transaction, Transactions};
 use crate::Incident;
+use crate::runtime::Late;
 use crate::runtime::Origin;
 
 /// A transactional id's state, including the changes made while handling the current event. `None` if the id is
@@ -136,8 +137,8 @@ impl Transactions {
         origin: &Origin,
         request: &Request,
     ) -> Decided {
-        if self.connections.is_late(id, stored, origin, request) {
-            return Ok(Decision::Reply(Reply::Late(id.clone())));
+        if let Some(suspicion) = self.connections.suspect(id, stored, origin, request) {
+            return Ok(Decision::Reply(Reply::Late(Late { id: id.clone(), suspicion })));
         }
         let now = ctx.now.wall;
         let unused = &mut self.unused_ids;

@@ -29,7 +29,11 @@ public final class Application {
         consumer = new KafkaConsumer<>(
                 Map.of("bootstrap.servers", bootstrap, "group.id", name, "enable.auto.commit", false),
                 new StringDeserializer(), new StringDeserializer());
-        producer.initTransactions();
+        producer.partitionsFor(name);
+        consumer.committed(inputAt("0").keySet());
+    }
+
+    private void join() {
         consumer.subscribe(List.of("input"));
         while (consumer.assignment().isEmpty()) {
             consumer.poll(Duration.ofMillis(20));
@@ -38,6 +42,8 @@ public final class Application {
 
     private void run(String[] command) throws ExecutionException, InterruptedException {
         switch (command[0]) {
+            case "init" -> producer.initTransactions();
+            case "join" -> join();
             case "commit-offset" -> consumer.commitSync(inputAt(command[1]));
             case "begin" -> producer.beginTransaction();
             case "send" ->
@@ -63,7 +69,7 @@ public final class Application {
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
             String[] command = line.split(" ");
             try {
-                if (command[0].equals("open")) {
+                if (command[0].equals("connect")) {
                     application = new Application(arguments[0], command[1]);
                 } else {
                     application.run(command);

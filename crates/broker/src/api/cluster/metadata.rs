@@ -106,8 +106,8 @@ fn may_create(ctx: &Context, name: &str) -> bool {
 
 /// Lists the live brokers, and for some clients those that have just been fenced.
 fn brokers(ctx: &Context, view: &ClusterView<'_>, names_topics: bool) -> Vec<MetadataResponseBroker> {
-    let (kind, peers) = (ctx.client_kind(), ctx.state.metadata.peers());
-    let is_listed = |id| peers.read(|peers| rules::is_listed(kind, names_topics, id, peers, Instant::now()));
+    let (library, peers) = (ctx.library(), ctx.state.metadata.peers());
+    let is_listed = |id| peers.read(|peers| rules::is_listed(library, names_topics, id, peers, Instant::now()));
     view.brokers()
         .chain(view.fenced_brokers().filter(|(broker, _)| is_listed(broker.id)))
         .map(|(broker, endpoint)| MetadataResponseBroker {

@@ -13,7 +13,7 @@ rejectable!(JoinGroupRequest, Group(group_id), |request, version, error| {
 
 /// Responds when the join phase ends, which may take as long as the slowest member.
 pub async fn handle(ctx: &Context, request: JoinGroupRequest, version: i16) -> Result<JoinGroupResponse, CloseReason> {
-    response(ctx.state.coordinator.ask(&ctx.request_context(version), &Request::JoinGroup(request)).await)
+    response(ctx.ask_groups(&Request::JoinGroup(request), version).await)
 }
 
 fn response(reply: Reply) -> Result<JoinGroupResponse, CloseReason> {

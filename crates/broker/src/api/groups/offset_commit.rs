@@ -13,9 +13,7 @@ use crate::api::authorize::{Operation, Rejectable, Resource, rejectable};
 use crate::api::faults::{RequestFaults, Target};
 use crate::api::group_handlers::close_reason;
 use crate::api::{CloseReason, Context, console_user};
-use crate::coordinator::CommitConnection;
 use crate::faults::RequestKind;
-use crate::steering::ClientKind;
 
 /// From this version on topics are named by id.
 const TOPIC_IDS_FROM: i16 = 10;
@@ -36,16 +34,14 @@ pub async fn handle(
     }
     let names_ids = version >= TOPIC_IDS_FROM;
     let software = ctx.connection.software.get().map_or("", |software| &*software.name);
-    let is_retried = ctx.client_kind() == ClientKind::RetriesCommits;
-    let connection =
-        CommitConnection { order: &ctx.connection.commit_order, is_closed: &ctx.connection.is_closed, is_retried };
+    let is_member = !request.member_id.is_empty();
     let store = async |known| {
-        let (context, request) = (ctx.request_context(version), Request::OffsetCommit(known));
-        response(ctx.state.coordinator.ask_in_order(connection, &context, &request).await)
+        let (order, request) = (&ctx.connection.commit_order, Request::OffsetCommit(known));
+        let (context, confirm) = (|| ctx.request_context(version), |suspicion| ctx.confirm(suspicion, !is_member));
+        response(ctx.state.coordinator.ask_in_order(order, context, &request, confirm).await)
     };
     let client_id = ctx.caller.client_id.as_deref().unwrap_or_default();
     let reset = is_reset(&request, client_id, software).then(|| request.group_id.clone());
-    let is_member = !request.member_id.is_empty();
     let mut reply = commit(ctx, request, names_ids, store).await?;
     if is_member && !names_ids {
         acknowledge_deleted_partitions(&ctx.state.metadata.load(), &mut reply);

@@ -1,6 +1,7 @@
 //! TxnOffsetCommit (key 28): commits a group's offsets as part of a transaction. The offsets take effect when the
 //! transaction is committed.
 
+use raftsman_coordinator::groups::Reply;
 use raftsman_coordinator::groups::Request;
 use raftsman_coordinator::runtime::{TransactionalProducer, partition_for};
 use raftsman_coordinator::transactions::AddPartitions;
@@ -86,8 +87,8 @@ async fn store(
     };
     let outcomes = ctx.state.transactions.join(asked).await;
     match outcomes.first().map_or(ErrorCode::UnknownServerError, |(_, outcome)| *outcome) {
-        ErrorCode::None => {
-            let request_context = ctx.producer_context(version);
+        ErrorCode::None => loop {
+            let request_context = ctx.request_context(version);
             let coordinator = &ctx.state.coordinator;
             let reply = match version >= ADDS_FROM {
                 // The transaction may have ended while the transaction coordinator was being asked. `ask_verified`
@@ -98,8 +99,11 @@ async fn store(
                 true => coordinator.ask(&request_context, &request).await,
                 false => coordinator.ask_verified(&request_context, &request, &verification).await,
             };
-            offset_commit::response(reply)
-        }
+            match reply {
+                Reply::Late(late) if ctx.confirm(late.suspicion, false).await => {}
+                reply => break offset_commit::response(reply),
+            }
+        },
         error => reject(rejection_by_transaction(error, version)),
     }
 }

@@ -25,15 +25,12 @@ use crate::api::fetch_memory::await_memory;
 use crate::api::internal_topics;
 use crate::api::{CloseReason, Context, HandlerResponse};
 use crate::share::{AcquiredBatches, FINAL, FIRST, PartitionFetch, SessionPartitions, ShareGroupSettings};
-use crate::steering::ClientKind;
+use crate::steering::waits;
 
 /// The `share_acquire_mode` value that makes `max_records` a strict limit (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
 /// The backoff before a partition is read again after its share coordinator was unavailable.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
-/// librdkafka fetches from one broker at a time, and a queue's worker has partitions on all of them. A broker without
-/// jobs keeps such a worker for only this long, because the worker may have jobs on the next broker.
-const MAX_WAIT_IN_TURN: Duration = Duration::from_millis(50);
 /// The maximum number of share partitions that one request loads concurrently.
 const MAX_LOADING: usize = 256;
 
@@ -233,7 +230,7 @@ impl Fetch<'_> {
                 continue;
             }
             if self.results.is_empty() && self.partitions.has_read_queue && self.visits_brokers_in_turn() {
-                deadline = deadline.min(Instant::now() + MAX_WAIT_IN_TURN);
+                deadline = deadline.min(Instant::now() + waits::SHARE_FETCH_IN_TURN);
             }
             let lookups = &self.ctx.connection.lookups;
             if !self.results.is_empty() || self.partitions.is_empty() || lookups.exist() || Instant::now() >= deadline {
@@ -244,17 +241,13 @@ impl Fetch<'_> {
     }
 
     fn visits_brokers_in_turn(&self) -> bool {
-        self.ctx.state.metadata.load().brokers.len() > 1 && self.is_from_librdkafka()
-    }
-
-    fn is_from_librdkafka(&self) -> bool {
-        self.ctx.client_kind() == ClientKind::Librdkafka
+        self.ctx.state.metadata.load().brokers.len() > 1 && self.ctx.library().fetches_in_turn
     }
 
     /// The maximum number of brokers that send a topic's jobs at the same time to a worker that does not use
     /// `share.acquire.mode=record_limit`.
     fn concurrent_leaders(&self, topic: TopicId) -> u32 {
-        if self.is_from_librdkafka() {
+        if self.ctx.library().fetches_in_turn {
             return 1;
         }
         let image = self.ctx.state.metadata.load();
@@ -266,7 +259,7 @@ impl Fetch<'_> {
         let group = self.group;
         if self.partitions.pace.is_overdue(Instant::now(), self.settings.limits.lock)
             && self.ctx.state.metadata.load().brokers.len() > 1
-            && !self.is_from_librdkafka()
+            && !self.ctx.library().fetches_in_turn
             && crate::retry_log::is_new("buffering jobs", group)
         {
             tracing::warn!(%group, member = %self.member, "a worker kept jobs for longer than the job timeout; it takes jobs from several brokers at a time, so jobs can wait for it while other workers are idle; set share.acquire.mode=record_limit in the worker");

@@ -1,4 +1,4 @@
-//! Offset commits from outside a group that seem late: which close their connection, and which wait for its close.
+//! Offset commits from outside a group that seem late wait for the close of their connection.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ use raftsman_types::{ErrorCode, TopicId, Uuid};
 
 use super::sole::SoleBroker;
 
-/// A coordinator with the offset 300, which a connection from the future has committed.
+/// A coordinator with the offset 300, which a new connection has committed.
 async fn coordinator() -> SoleBroker {
     let mut sole = SoleBroker::new(&[]);
     sole.add_topic("__consumer_offsets", TopicId(Uuid([4; 16])));
-    sole.broker.reconnect(Instant::now() + Duration::from_secs(1));
+    sole.broker.reconnect(Instant::now());
     assert!(commit(&sole, 300).await);
     sole
 }
@@ -62,10 +62,11 @@ async fn a_waiting_commit_is_dropped_if_the_close_follows_it() {
 }
 
 #[tokio::test]
-async fn clients_that_retry_are_disconnected_until_the_offset_is_contested() {
+async fn clients_that_share_an_offset_stay_connected() {
     let mut sole = coordinator().await;
-    for is_stored in [false, false, true] {
-        connect_earlier(&mut sole, "apache-kafka-java").await;
-        assert_eq!(commit(&sole, 100).await, is_stored);
+    for (software, offset) in [("apache-kafka-java", 200), ("unknown", 100)] {
+        connect_earlier(&mut sole, software).await;
+        assert!(commit(&sole, offset).await, "{software}");
+        assert_eq!(committed(&sole).await, offset);
     }
 }

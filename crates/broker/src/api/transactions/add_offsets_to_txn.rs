@@ -70,7 +70,7 @@ async fn add(
         verify_only: false,
         bumps_epoch: false,
     });
-    match ctx.state.transactions.ask(&ctx.producer_context(version), &asked).await {
+    match ctx.ask_transactions(&asked, version).await {
         Reply::AddPartitions(outcomes) => Ok(match outcomes.first() {
             Some((_, ErrorCode::None)) => Ok(()),
             Some((_, error)) => Err(*error),

@@ -72,7 +72,7 @@ async fn add(
                 verify_only: transaction.verify_only,
                 bumps_epoch: version >= OF_BROKERS_FROM,
             });
-            match ctx.state.transactions.ask(&ctx.producer_context(version), &asked).await {
+            match ctx.ask_transactions(&asked, version).await {
                 Reply::AddPartitions(outcomes) => outcomes,
                 other => return Err(close_reason(ApiKey::AddPartitionsToTxn, &other)),
             }

@@ -26,7 +26,7 @@ pub async fn handle(ctx: &Context, request: EndTxnRequest, version: i16) -> Resu
         return Ok(EndTxnResponse { error_code: known(error.code()), ..Default::default() });
     }
     let request = Request::EndTransaction(request);
-    let response = match ctx.state.transactions.ask(&ctx.producer_context(version), &request).await {
+    let response = match ctx.ask_transactions(&request, version).await {
         Reply::EndTransaction(response) => response,
         other => return Err(close_reason(ApiKey::EndTxn, &other)),
     };

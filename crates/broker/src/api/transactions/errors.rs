@@ -1,3 +1,4 @@
+use raftsman_coordinator::runtime::Late;
 use raftsman_coordinator::transactions::Reply;
 use raftsman_protocol::ApiKey;
 use raftsman_types::ErrorCode;
@@ -9,7 +10,9 @@ use crate::api::CloseReason;
 /// client that is still connected would retry it on the same connection forever.
 pub(super) fn close_reason(api: ApiKey, reply: &Reply) -> CloseReason {
     CloseReason::because(match reply {
-        Reply::Late(id) => format!("a newer connection may have overtaken its {api} for the transactional ID {id:?}"),
+        Reply::Late(Late { id, .. }) => {
+            format!("a newer connection may have overtaken its {api} for the transactional ID {id:?}")
+        }
         other => format!("unexpected coordinator response to {api}: {other:?}"),
     })
 }

@@ -60,10 +60,7 @@ async fn transactional(
     if !ctx.state.transactions.is_served() {
         return Ok(rejected(ErrorCode::CoordinatorNotAvailable));
     }
-    let mut sender = ctx.producer_context(version);
-    // A new producer can have an older connection than the producer that it replaces.
-    sender.connected_at = sender.connected_at.filter(|_| sender.is_retried);
-    match ctx.state.transactions.ask(&sender, &Request::InitProducerId(request)).await {
+    match ctx.ask_transactions(&Request::InitProducerId(request), version).await {
         Reply::InitProducerId(mut response) => {
             response.error_code = known_error(response.error_code, version, FENCED_FROM, ABORTABLE_FROM);
             Ok(response)

@@ -1,20 +1,18 @@
 //! Overlapping OffsetCommit requests of one connection.
 
 use std::pin::pin;
-use std::sync::atomic::AtomicBool;
 
 use super::*;
-use crate::coordinator::{CommitConnection, CommitOrder};
+use crate::coordinator::CommitOrder;
 
 #[tokio::test]
 async fn commits_are_appended_in_order_before_the_first_is_durable() {
     let mut bench = Bench::waiting(FakeLog::default(), CoordinatorConfig::default(), Duration::from_secs(600));
     bench.lead().await;
-    let (order, context) = (CommitOrder::default(), RequestContext::this_broker());
-    let connection = CommitConnection { order: &order, is_closed: &AtomicBool::new(false), is_retried: true };
+    let (order, context, confirm) = (CommitOrder::default(), RequestContext::this_broker, |_| async { false });
     let requests = [commit(1), commit(2)];
-    let mut first = pin!(bench.service.ask_in_order(connection, &context, &requests[0]));
-    let mut second = pin!(bench.service.ask_in_order(connection, &context, &requests[1]));
+    let mut first = pin!(bench.service.ask_in_order(&order, context, &requests[0], confirm));
+    let mut second = pin!(bench.service.ask_in_order(&order, context, &requests[1], confirm));
     bench.log.hold_commits();
     // Only the first request has a reason to wait.
     bench.log.lead(1, false);

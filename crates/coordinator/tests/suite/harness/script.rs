@@ -302,7 +302,7 @@ fn show_reply(reply: &Reply) -> String {
                 .map(|m| format!(" {}/{}:{}", m.member_id, option(m.group_instance_id.as_ref()), error(m.error_code)));
             format!("leave {}{}", error(leave.error_code), members.collect::<String>())
         }
-        Reply::Late(late) => if late.is_contested { "late, contested" } else { "late" }.to_owned(),
+        Reply::Late(late) => format!("late: {:?}", late.suspicion),
         Reply::DeleteGroup(code) => format!("delete {code}"),
         Reply::ConsumerGroupHeartbeat(beat) => consumer::show_beat(beat),
         Reply::DescribeConsumerGroup(group) => consumer::show_description(group),

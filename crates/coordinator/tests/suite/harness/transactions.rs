@@ -271,7 +271,7 @@ fn show_reply(reply: &Reply) -> String {
                 topics.collect::<String>()
             )
         }
-        Reply::Late(_) => "late".to_owned(),
+        Reply::Late(late) => format!("late: {:?}", late.suspicion),
         Reply::List(Err(error)) => format!("list {error}"),
         Reply::List(Ok(listed)) => {
             let each = listed

@@ -126,10 +126,9 @@ fn a_late_commit_from_outside_the_group_waits_for_the_close_that_follows_it() {
         let delay = Delay::begin(coordinator);
         timeout(millis(200..400), old.ask(&commit, OFFSET_COMMIT_VERSION)).await.unwrap_err();
         cluster.admin().alter_offsets(group, &offset(3)).await.unwrap();
-        delay.end().await;
-        sleep(millis(0..2000)).await;
+        sleep(delay.until - uptime() + millis(20..200)).await;
         drop(old);
-        sleep(Duration::from_secs(4)).await;
+        sleep(Duration::from_secs(1)).await;
         expect_offset(&cluster, group, 3).await;
     });
 }

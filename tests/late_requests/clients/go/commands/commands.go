@@ -12,8 +12,10 @@ import (
 // Input is the topic whose offsets an Application commits.
 const Input = "input"
 
-// Application has a method for each command except `open`.
+// Application has a method for each command except `connect`.
 type Application interface {
+	Init() error
+	Join() error
 	CommitOffset(offset int64) error
 	Begin() error
 	Send(partition int32, value string) error
@@ -24,12 +26,12 @@ type Application interface {
 }
 
 // Serve runs commands until stdin ends. The program's argument is the list of bootstrap servers.
-func Serve(open func(servers []string, name string) (Application, error)) {
+func Serve(connect func(servers []string, name string) (Application, error)) {
 	var application Application
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var err error
-		if command := strings.Fields(lines.Text()); command[0] == "open" {
-			application, err = open(strings.Split(os.Args[1], ","), command[1])
+		if command := strings.Fields(lines.Text()); command[0] == "connect" {
+			application, err = connect(strings.Split(os.Args[1], ","), command[1])
 		} else {
 			err = run(application, command)
 		}
@@ -43,6 +45,10 @@ func Serve(open func(servers []string, name string) (Application, error)) {
 
 func run(application Application, command []string) error {
 	switch command[0] {
+	case "init":
+		return application.Init()
+	case "join":
+		return application.Join()
 	case "commit-offset":
 		return application.CommitOffset(integer(command[1]))
 	case "begin":

@@ -16,27 +16,51 @@ import (
 var ctx = context.Background()
 
 type application struct {
+	name    string
 	session *kgo.GroupTransactSession
 }
 
-func open(servers []string, name string) (commands.Application, error) {
+func connect(servers []string, name string) (commands.Application, error) {
 	session, err := kgo.NewGroupTransactSession(
 		kgo.SeedBrokers(servers...),
 		kgo.TransactionalID(name),
 		kgo.DefaultProduceTopic(name),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ConsumerGroup(name),
-		kgo.ConsumeTopics(commands.Input),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, nil)),
 	)
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := session.Client().ProducerID(ctx); err != nil {
-		return nil, err
-	}
+	// This request goes to every broker.
+	_, err = kmsg.NewPtrListGroupsRequest().RequestWith(ctx, session.Client())
+	return application{name, session}, err
+}
+
+func (app application) Init() error {
+	_, _, err := app.session.Client().ProducerID(ctx)
+	return err
+}
+
+func (app application) Join() error {
+	app.session.Client().AddConsumeTopics(commands.Input)
 	// The first record shows that the consumer has joined its group.
-	return application{session}, session.PollRecords(ctx, 1).Err()
+	return app.session.PollRecords(ctx, 1).Err()
+}
+
+func (app application) commitFromOutside(offset int64) error {
+	partition := kmsg.NewOffsetCommitRequestTopicPartition()
+	partition.Offset = offset
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.Group = app.name
+	request.Topics = []kmsg.OffsetCommitRequestTopic{
+		{Topic: commands.Input, Partitions: []kmsg.OffsetCommitRequestTopicPartition{partition}},
+	}
+	response, err := request.RequestWith(ctx, app.session.Client())
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
 }
 
 func inputAt(offset int64) map[string]map[int32]kgo.EpochOffset {
@@ -44,6 +68,9 @@ func inputAt(offset int64) map[string]map[int32]kgo.EpochOffset {
 }
 
 func (app application) CommitOffset(offset int64) (result error) {
+	if member, _ := app.session.Client().GroupMetadata(); member == "" {
+		return app.commitFromOutside(offset)
+	}
 	onDone := func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
 		if result = err; err == nil {
 			result = kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
@@ -83,4 +110,4 @@ func (app application) Close() error {
 	return nil
 }
 
-func main() { commands.Serve(open) }
+func main() { commands.Serve(connect) }

@@ -1,7 +1,9 @@
-// Runs the commands with Sarama. Unlike the other clients, it commits offsets without joining the group.
+// Runs the commands with Sarama. Unlike the other clients, it commits offsets from outside the group,
+// and joins another group.
 package main
 
 import (
+	"context"
 	"errors"
 	"log"
 	"os"
@@ -13,7 +15,9 @@ import (
 
 type application struct {
 	name      string
+	standby   sarama.Client
 	producer  sarama.SyncProducer
+	group     sarama.ConsumerGroup
 	client    sarama.Client
 	offsets   sarama.OffsetManager
 	partition sarama.PartitionOffsetManager
@@ -31,10 +35,13 @@ func producerConfig(transactionalID string) *sarama.Config {
 	return config
 }
 
-func open(servers []string, name string) (commands.Application, error) {
+func connect(servers []string, name string) (commands.Application, error) {
 	app := &application{name: name}
 	var err error
-	if app.producer, err = sarama.NewSyncProducer(servers, producerConfig(name)); err != nil {
+	if app.standby, err = sarama.NewClient(servers, producerConfig(name)); err != nil {
+		return nil, err
+	}
+	if _, err = app.standby.TransactionCoordinator(name); err != nil {
 		return nil, err
 	}
 	if app.client, err = sarama.NewClient(servers, sarama.NewConfig()); err != nil {
@@ -45,6 +52,35 @@ func open(servers []string, name string) (commands.Application, error) {
 	}
 	app.partition, err = app.offsets.ManagePartition(commands.Input, 0)
 	return app, err
+}
+
+func (app *application) Init() (err error) {
+	app.producer, err = sarama.NewSyncProducerFromClient(app.standby)
+	return err
+}
+
+// member reports that it has joined, and consumes nothing.
+type member chan error
+
+func (joined member) Setup(sarama.ConsumerGroupSession) error {
+	joined <- nil
+	return nil
+}
+
+func (member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (member) ConsumeClaim(session sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim) error {
+	<-session.Context().Done()
+	return nil
+}
+
+func (app *application) Join() (err error) {
+	if app.group, err = sarama.NewConsumerGroupFromClient(app.name+"-members", app.client); err != nil {
+		return err
+	}
+	joined := make(member, 2)
+	go func() { joined <- app.group.Consume(context.Background(), []string{commands.Input}, joined) }()
+	return <-joined
 }
 
 // CommitOffset cannot report a failure. Sarama repeats a failed commit in the background.
@@ -78,10 +114,15 @@ func (app *application) Abort() error { return app.producer.AbortTxn() }
 
 func (app *application) Close() error {
 	app.partition.AsyncClose()
-	return errors.Join(app.offsets.Close(), app.client.Close(), app.producer.Close())
+	left := app.group.Close()
+	// Sarama does not look for a coordinator that has moved.
+	if errors.Is(left, sarama.ErrNotCoordinatorForConsumer) {
+		left = nil
+	}
+	return errors.Join(left, app.offsets.Close(), app.client.Close(), app.producer.Close(), app.standby.Close())
 }
 
 func main() {
 	sarama.Logger = log.New(os.Stderr, "sarama ", log.Lmicroseconds)
-	commands.Serve(open)
+	commands.Serve(connect)
 }
