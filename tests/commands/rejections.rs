@@ -77,6 +77,9 @@ fn schema_commands_register_what_serializers_look_up_and_keep_the_level() {
             ("raftsman schemas compatibility order --set FULL_TRANSITIVE; raftsman schemas delete order", 0, ""),
             ("echo [$(raftsman schemas compatibility order)]", 0, "[FULL_TRANSITIVE]"),
             ("echo [$(raftsman schemas compatibility order --unset)]", 0, "[BACKWARD]"),
+            ("raftsman schemas register money.proto --subject :.staging:pay-value; raftsman topics create pay", 0, ""),
+            ("raftsman schemas show pay-value", 1, "not found"),
+            ("echo plain | raftsman produce pay; echo [$(raftsman consume pay --values)]", 0, "[plain]"),
         ],
     );
 }

@@ -120,7 +120,15 @@ impl RegistryClient {
     pub async fn version(&self, subject: &Subject, number: i32) -> Result<(i32, i32, Stored), RegistryError> {
         let version = if number == LATEST { "latest".to_owned() } else { format!("{number}?deleted=true") };
         let response = self.servers.ask(&format!("/subjects/{}/versions/{version}", encoded(subject)), None).await?;
-        Ok((whole(&response, "version")?, whole(&response, "id")?, Stored::read(&response, subject)?))
+        let found = whole(&response, "version")?;
+        // Unless the subject is an alias, the registry has fallen back to another context, whose IDs mean other schemas.
+        if response["subject"].as_str().is_some_and(|it| it != subject.as_str()) {
+            let path = format!("/subjects/{}/versions?deleted={}", encoded(subject), number != LATEST);
+            if !self.servers.ask(&path, None).await?.as_array().is_some_and(|own| own.contains(&found.into())) {
+                return Err(RegistryError::Rejected { code: 40402, text: format!("{subject} has no version {found}") });
+            }
+        }
+        Ok((found, whole(&response, "id")?, Stored::read(&response, subject)?))
     }
 
     /// Fetches a schema by its ID. IDs are unique only within a context, so the context of the subject `near` is

@@ -160,7 +160,7 @@ pub fn next_step(sets: &[StatefulSet], is_forced: bool) -> Step<'_> {
         State::Down => impaired.iter().all(|pod| pod.must_restart),
         State::Ready | State::Unready => impaired.iter().all(|pod| pod.name == next.name),
     };
-    match sets.iter().filter_map(|set| set.pods.iter().find(|pod| pod.must_restart)).find(is_safe) {
+    match pods().filter(|pod| pod.must_restart).find(is_safe) {
         Some(next) => Step::Restart(next),
         None if impaired.is_empty() => Step::Done,
         None => Step::WaitFor(impaired),
@@ -170,18 +170,21 @@ pub fn next_step(sets: &[StatefulSet], is_forced: bool) -> Step<'_> {
 /// The value of the override. It changes with each update of the StatefulSets, so that an override that stays in the
 /// values does not apply to later upgrades.
 pub fn override_token(sets: &[StatefulSet]) -> String {
-    earlier_token(sets, 0)
+    earlier_token(sets, [0, 0])
 }
 
 /// Whether the token was issued right before the last update, which has changed one StatefulSet or both.
 pub fn is_override_current(token: &str, sets: &[StatefulSet]) -> bool {
-    (1..).take(sets.len()).any(|updates| earlier_token(sets, updates) == token)
+    token != override_token(sets)
+        && [[1, 0], [0, 1], [1, 1]].into_iter().any(|updates| earlier_token(sets, updates) == token)
 }
 
-fn earlier_token(sets: &[StatefulSet], updates: i64) -> String {
-    let generation: i64 = sets.iter().filter_map(|set| set.object["metadata"]["generation"].as_i64()).sum();
+fn earlier_token(sets: &[StatefulSet], updates: [i64; 2]) -> String {
+    let generation =
+        |(set, updates): (&StatefulSet, i64)| set.object["metadata"]["generation"].as_i64().unwrap_or(0) - updates;
+    let generations = Vec::from_iter(sets.iter().zip(updates).map(|it| generation(it).to_string()));
     let uid = sets.first().and_then(|set| set.object["metadata"]["uid"].as_str()).unwrap_or_default();
-    format!("g{}-{}", generation - updates, uid.get(..4).unwrap_or(uid))
+    format!("g{}-{}", generations.join("."), uid.get(..4).unwrap_or(uid))
 }
 
 #[cfg(test)]
@@ -258,7 +261,9 @@ mod tests {
         for (pods, expected, forced) in [
             ("rrr", "2", "2"),
             ("rrR", "1", "1"),
-            ("urR", "wait", "1"),
+            ("urR", "0", "1"),
+            ("Rdr", "1", "2"),
+            ("uur", "wait", "2"),
             ("uRR", "0", "0"),
             ("DrR", "wait", "1"),
             ("rrD", "wait", "wait"),
@@ -295,5 +300,7 @@ mod tests {
         };
         assert_eq!([4, 5].map(|it| override_token(&sets(it))), ["g4-3fa2", "g5-3fa2"]);
         assert_eq!([4, 5, 6].map(|it| is_override_current("g4-3fa2", &sets(it))), [false, true, false]);
+        let both = |brokers, controllers| Vec::from_iter(sets(brokers).into_iter().chain(sets(controllers)));
+        assert_eq!([5, 6].map(|it| is_override_current("g4.2-3fa2", &both(it, 2))), [true, false]);
     }
 }

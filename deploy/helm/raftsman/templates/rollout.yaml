@@ -15,7 +15,9 @@ kind: Deployment
 metadata:
   {{- include "raftsman.metadata" (list . "-rollout") | nindent 2 }}
 spec:
-  strategy: {type: Recreate}
+  # The previous pod ignores a template that is not its own, and may be stuck on a lost machine.
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   # A pod can take an hour to start.
   progressDeadlineSeconds: 86400
   selector:
@@ -35,6 +37,7 @@ spec:
             exec: {command: [/bin/bash, -c, "[ -e /tmp/ready ]"]}
             periodSeconds: 5
             timeoutSeconds: 5
+            failureThreshold: 1
           resources: {{ toJson .Values.jobResources }}
           {{- include "raftsman.program" . | nindent 10 }}
           volumeMounts:
