@@ -333,6 +333,8 @@ impl Log {
     /// Corrects transactions that the producer snapshot at offset `snapshot_at` lists as open, but whose first batch
     /// compaction has since removed. Such a transaction now starts at the producer's next batch. If the producer has no
     /// later batch, compaction has removed the marker too, so the transaction is closed.
+    ///
+    /// A transaction whose first batch was deleted keeps its start, as it does on the replicas that have kept running.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
             // Skip the correction if the log has corrupt segments. A transaction's first batch may then be missing
@@ -344,7 +346,7 @@ impl Log {
                 Err(error) if error.is_unreadable() || error.is_not_found() => continue,
                 found => found?,
             };
-            if first_left != Some(first_offset) {
+            if first_left.is_none_or(|left| left != first_offset && first_offset >= self.log_start_offset) {
                 self.producers.move_open_transaction(first_offset, first_left);
             }
         }

@@ -274,16 +274,16 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
         }
         Step::Later => model.now += DAY_MS,
         Step::Restart { corrupt } => {
-            let compacted = rig.log.compacted_upto();
+            let (compacted, stable) = (rig.log.compacted_upto(), rig.log.last_stable_offset());
             rig.log.close(NOW).expect("closed");
-            if let Some(snapshot) = rig.file_names(".snapshot").get(*corrupt) {
-                rig.replace(snapshot, b"damaged");
-            }
+            let corrupted = rig.file_names(".snapshot").get(*corrupt).map(|snapshot| rig.replace(snapshot, b"damaged"));
             let recovery = rig.open_again(true, rig.log.recovery_point());
             assert_eq!((recovery.scanned_bytes, recovery.truncated_bytes), (0, 0));
             (model.flushed, model.checkpointed) = (model.end, model.end);
             rig.log.restore_compacted_upto(compacted);
             rig.log.advance_log_start_offset(model.start, NOW).expect("advanced");
+            // Otherwise the offset would go back when a replica that has kept running becomes the leader.
+            assert!(corrupted.is_some() || rig.log.last_stable_offset() == stable, "the restart has moved {stable}");
         }
         Step::Die { survival } => die(rig, model, *survival),
         Step::TakeOver => take_over(rig, model),
