@@ -36,9 +36,8 @@ pub async fn check_all_groups_visible(client: &Client) -> Result<(), Failure> {
     if client.may_describe_cluster().await? {
         return Ok(());
     }
-    Err(Failure::Message(
-        "there may be groups that you may not see, and listing all needs Describe on the cluster".into(),
-    ))
+    let why = "there may be groups that you may not see, and listing all needs Describe on the cluster";
+    Err(Failure::Message(format!("{why}: {}", ErrorCode::ClusterAuthorizationFailed)))
 }
 
 /// Only a wildcard, or an ACL for the prefix, matches such a name.

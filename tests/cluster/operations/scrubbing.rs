@@ -164,7 +164,7 @@ fn a_scrub_continues_after_a_restart_and_follows_dynamic_settings() {
 }
 
 #[test]
-fn verify_fails_without_permissions_and_health_does_not() {
+fn verify_and_health_fail_without_permissions() {
     let settings = [
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         ("allow.everyone.if.no.acl.found", "true"),
@@ -180,7 +180,7 @@ fn verify_fails_without_permissions_and_health_does_not() {
         // The tool may fail to list the ACLs after it has denied itself that permission.
         let deny = format!("kafka-acls --add --deny-principal User:* --operation Describe {resource}");
         start_tool(cluster.node(1), &deny, |_| ()).wait(WAIT_TIMEOUT);
-        wait_for_health(cluster.node(1), true, &[in_health]);
+        wait_for_health(cluster.node(1), false, &[in_health]);
         assert_verify(cluster.node(1), "", false, &[in_verify]);
     }
 }

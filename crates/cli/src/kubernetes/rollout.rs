@@ -158,7 +158,7 @@ pub fn next_step(sets: &[StatefulSet], is_forced: bool) -> Step<'_> {
     let impaired = Vec::from_iter(awaited.filter(|pod| pod.state != State::Ready));
     let is_safe = |next: &&Pod| match next.state {
         State::Down => impaired.iter().all(|pod| pod.must_restart),
-        State::Ready | State::Unready => impaired.iter().all(|pod| pod.name == next.name),
+        State::Ready | State::Unready => impaired.iter().all(|pod| std::ptr::eq(*pod, *next)),
     };
     match pods().filter(|pod| pod.must_restart).find(is_safe) {
         Some(next) => Step::Restart(next),

@@ -49,7 +49,7 @@ pub async fn other_users(client: &Client, queue: &Queue) -> Result<BTreeMap<Stri
     listed.retain(|group| !own.contains(&group.group_id));
     let groups = any_group::ask_all(client, &listed).await;
     if groups.len() < listed.len() {
-        return Err(Failure::Message("a group cannot be described".to_owned()));
+        return Err(Failure::Message("a group cannot be described, perhaps because you are not authorized".to_owned()));
     }
     let mut users = BTreeMap::new();
     for group in groups {

@@ -1,7 +1,7 @@
 //! The permissions that the actions on a queue need.
 
 use raftsman_metadata::Operation::{AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
-use raftsman_metadata::Resource::{Group, Topic};
+use raftsman_metadata::Resource::{Cluster, Group, Topic};
 use raftsman_protocol::redrive::RECORD_SUFFIX;
 use raftsman_queues::default_dead_letter_topic;
 
@@ -64,6 +64,7 @@ impl<'a> Names<'a> {
                     (AlterConfigs, group),
                     (Delete, redrives),
                     (Describe, Group("*")),
+                    (Describe, Cluster),
                     (Delete, topic),
                     (DescribeConfigs, topic),
                     (Delete, letters),

@@ -59,10 +59,8 @@ impl<'a> Call<'a> {
                 list(self.visible_ids(referrers.filter(|it| filter.passes(it.deleted))), page)
             }
             Read::LatestWith { ref properties, filter, view } => {
-                self.require_subject(filter)?;
                 let has = |it: &Version| properties.iter().all(|(k, v)| it.content.contract.property(k) == Some(v));
-                let found = registry.versions(subject).rfind(|it| filter.passes(it.deleted) && has(it));
-                self.show_with_guid(found.ok_or(Rejection::NoSchema)?, view)
+                self.show_with_guid(self.latest_with(has, filter)?, view)
             }
             Read::Lookup { ref submission, filter, view } => {
                 self.show_version(self.in_any_context(|call| call.look_up(submission, filter))?, view)
@@ -86,6 +84,14 @@ impl<'a> Call<'a> {
                 ok(json!({"mode": mode.name()}))
             }
         }
+    }
+
+    fn latest_with(&self, has: impl Fn(&Version) -> bool, filter: Filter) -> Result<&'a Version, Rejection> {
+        self.require_subject(filter)?;
+        self.registry
+            .versions(&self.subject)
+            .rfind(|it| filter.passes(it.deleted) && has(it))
+            .ok_or(Rejection::NoSchema)
     }
 
     /// If the default context has no match, the first other context with a match counts, as in Confluent's registry.
