@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use raftsman_protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use raftsman_protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use raftsman_protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use raftsman_protocol::{Request, RequestHeader, decode_response, encode_request};
 use raftsman_records::{BatchBuilder, Compression, split_batches};
@@ -168,6 +169,25 @@ impl Consumer {
     pub(super) fn records(&self) -> usize {
         self.offsets.iter().sum::<i64>() as usize
     }
+}
+
+#[test]
+fn unread_descriptions_wait_for_the_budget_and_small_ones_do_not() {
+    let broker = Broker::start(1, &[("queued.max.response.bytes", "8000000")]);
+    let unknown = |number| MetadataRequestTopic { name: Some(format!("{number:0240}").into()), ..Default::default() };
+    let topics = Some(Vec::from_iter((0..8000).map(unknown)));
+    let request = frame(&MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() });
+    let ask = || {
+        let mut stream = wire::connect(broker.address);
+        stream.write_all(&request).expect("the request is read");
+        stream
+    };
+    let unread = Vec::from_iter(std::iter::repeat_with(ask).take(12));
+    wait_until("responses to wait", WAIT_TIMEOUT, || broker.metric("raftsman_fetch_memory_waits_total ") >= 4);
+    assert!(broker.metric(USED) <= 8_000_000);
+    assert_eq!(broker.cluster.tools().describe(TOPIC).unwrap().len(), 1);
+    drop(unread);
+    assert!(wire::read_response(&mut ask()).expect("the memory is free again").len() > request.len());
 }
 
 #[test]

@@ -230,6 +230,19 @@ fn a_misspelled_broker_setting_is_rejected() {
 }
 
 #[test]
+fn retention_cannot_be_turned_on_for_the_offsets_topic() {
+    let alter = "raftsman kafka-configs --alter --topic __consumer_offsets";
+    let steps = [
+        ("raftsman groups reset billing -t orders --to start", 0, ""),
+        (&*format!("{alter} --add-config cleanup.policy=delete,retention.ms=1000"), 1, "still needs"),
+        (&*format!("{alter} --add-config cleanup.policy=[compact,delete]"), 1, "still needs"),
+        (&*format!("{alter} --delete-config cleanup.policy"), 1, "still needs"),
+        (&*format!("{alter} --add-config segment.ms=3600000"), 0, "Completed"),
+    ];
+    check(&start("--topic orders:1"), &steps);
+}
+
+#[test]
 fn balance_keeps_the_throttles_of_the_operator() {
     let cluster = ProcessCluster::start(&ClusterOptions::new(2, &[("broker.session.timeout.ms", "20000")]));
     let tools = cluster.tools();
@@ -275,13 +288,14 @@ fn balance_keeps_the_throttles_of_the_operator() {
 #[test]
 fn jobs_that_the_reader_of_a_pipe_has_not_used_stay_in_the_queue() {
     let cluster = start("");
-    let work = "raftsman kafka-console-share-consumer --topic jobs --group jobs --timeout-ms 60000 --max-messages 20";
+    let work = "raftsman kafka-console-share-consumer --topic jobs --group jobs --timeout-ms 60000 --max-messages";
     check(
         &cluster,
         &[
             ("raftsman queues create jobs -p 1 --backoff 0; seq 20 | raftsman produce jobs", 0, ""),
-            (&format!("{work} | head -1"), 0, "1\n"),
-            (&format!("echo [$({work} | wc -l)]"), 0, "[20]"),
+            (&format!("{work} 20 | head -1"), 0, "1\n"),
+            // The first job is finished if it has arrived alone.
+            (&format!("echo [$({work} 19 | wc -l)]"), 0, "[19]"),
         ],
     );
 }

@@ -151,12 +151,8 @@ fn check(config: &ControllerConfig) -> Result<(), StartError> {
 }
 
 fn runtime() -> io::Result<Runtime> {
-    // Blocking threads are needed for snapshot I/O and DNS lookups. Keep the pool small, and stop idle threads.
-    current_thread()
-        .max_blocking_threads(4)
-        .thread_stack_size(STACK_BYTES)
-        .thread_keep_alive(Duration::from_secs(2))
-        .build()
+    // Blocking threads are needed for snapshot I/O and DNS lookups.
+    current_thread().max_blocking_threads(4).thread_stack_size(STACK_BYTES).build()
 }
 
 /// Starts a thread with its own runtime, which ends when `work` does.

@@ -23,14 +23,14 @@ pub fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> BoxFuture<'st
 
 /// Returns a builder for a runtime with I/O and timers that runs on the thread that calls [`Runtime::block_on`].
 pub fn current_thread() -> Builder {
-    Builder { real: tokio::runtime::Builder::new_current_thread(), workers: None }
+    Builder { real: tokio::runtime::Builder::new_current_thread(), workers: None, keeps_thread: false }
 }
 
 /// Returns a builder for a runtime with I/O, timers and `threads` worker threads.
 pub fn multi_thread(name: &str, threads: usize) -> Builder {
     let mut real = tokio::runtime::Builder::new_multi_thread();
     real.thread_name(name).worker_threads(threads);
-    Builder { real, workers: Some(threads) }
+    Builder { real, workers: Some(threads), keeps_thread: false }
 }
 
 /// Like [`Runtime::block_on`], but `work` may call [`spawn_local`](crate::task::spawn_local). Such tasks are dropped
@@ -54,11 +54,14 @@ pub fn run<T>(work: impl Future<Output = T>) -> io::Result<T> {
 pub struct Builder {
     real: tokio::runtime::Builder,
     workers: Option<usize>,
+    keeps_thread: bool,
 }
 
 impl Builder {
+    /// For the runtimes of a node. One of the threads never ends, because tokio panics if it has none and cannot start one.
     pub fn max_blocking_threads(mut self, threads: usize) -> Builder {
         self.real.max_blocking_threads(threads);
+        self.keeps_thread = true;
         self
     }
 
@@ -69,11 +72,6 @@ impl Builder {
 
     pub fn thread_stack_size(mut self, bytes: usize) -> Builder {
         self.real.thread_stack_size(bytes);
-        self
-    }
-
-    pub fn thread_keep_alive(mut self, idle: Duration) -> Builder {
-        self.real.thread_keep_alive(idle);
         self
     }
 
@@ -91,7 +89,20 @@ impl Builder {
             return Ok(Runtime { handle, real: None, has_workers });
         }
         let real = self.real.enable_all().build()?;
+        if self.keeps_thread {
+            crate::thread::check_limit()?;
+            real.spawn(keep_blocking_thread());
+        }
         Ok(Runtime { handle: Handle(Scheduler::Real(real.handle().clone())), real: Some(real), has_workers })
+    }
+}
+
+async fn keep_blocking_thread() {
+    // tokio ends a thread after ten idle seconds.
+    const INTERVAL: Duration = Duration::from_secs(6);
+    loop {
+        tokio::task::spawn_blocking(|| ());
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 

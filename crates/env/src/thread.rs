@@ -137,6 +137,15 @@ fn join_simulated<T>(result: oneshot::Receiver<T>) -> std::thread::Result<T> {
     simulation::block_on(None, result).map_err(|error| Box::new(error) as _)
 }
 
+/// # Errors
+/// The process cannot start another thread now.
+pub fn check_limit() -> io::Result<()> {
+    if simulation::current().is_some() {
+        return Ok(());
+    }
+    std::thread::Builder::new().stack_size(64 << 10).spawn(|| ()).map(drop)
+}
+
 /// Calls `run`, and waits for the threads that it has started with [`Builder::spawn_scoped`].
 pub fn scope<'env, T>(run: impl for<'scope> FnOnce(&Scope<'scope, 'env>) -> T) -> T {
     let simulated = WaitOnDrop(watch::Sender::new(()));

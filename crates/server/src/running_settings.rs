@@ -67,11 +67,14 @@ async fn apply(broker: &BrokerHandle, settings: Settings) -> Outcomes {
     let cleaner = cleaner(&settings).map_err(|error| error.to_string());
     // Resolving host names may be slow, so use a thread that shutdown does not wait for.
     let (done, looked_up) = oneshot::channel();
-    thread::spawn(move || {
+    let started = thread::Builder::new().spawn(move || {
         // The receiver may have been dropped.
         let _ = done.send(network(&settings, Machine::detect()).map_err(|error| error.to_string()));
     });
-    let network = looked_up.await.unwrap_or_else(|_| Err("the thread for it ended".to_owned()));
+    let network = match started {
+        Ok(_) => looked_up.await.unwrap_or_else(|_| Err("the thread for it ended".to_owned())),
+        Err(error) => Err(format!("no thread can be started: {error}")),
+    };
     let network = network.and_then(|network| broker.reconfigure(&network).map_err(|error| error.to_string()));
     let replicas = &broker.state().replicas;
     let cleaner = cleaner.and_then(|cleaner| replicas.reconfigure_cleaner(cleaner).map_err(|error| error.to_string()));

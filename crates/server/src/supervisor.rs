@@ -3,7 +3,9 @@ use std::sync::atomic::AtomicI64;
 
 use raftsman_broker::BrokerHandle;
 use raftsman_broker::cluster::MetadataCache;
+use raftsman_conditions::Condition;
 use raftsman_conditions::NodeConditions;
+use raftsman_conditions::table::THREADS_EXHAUSTED;
 use raftsman_config::{ServerConfig, Settings};
 use raftsman_controller::ControllerHandle;
 use raftsman_env::runtime::current_thread;
@@ -231,6 +233,10 @@ async fn report_conditions(
     conditions.watch(&certificates, move |certificates| certificates.conditions(node));
     let node_id = Arc::new(node);
     conditions.watch(&node_id, |node| Vec::from_iter(connections::of_accept_errors(*node)));
+    conditions.watch(&node_id, |node| {
+        let failure = thread::check_limit().err().map(|error| format!("node {node} cannot start a thread: {error}"));
+        Vec::from_iter(failure.map(|message| Condition::new(&THREADS_EXHAUSTED, message)))
+    });
     services::report_closed_listeners(conditions, config, security);
     signing_keys::watch(conditions, node, &security.listeners);
     if let Some(threads) = broker.and_then(BrokerHandle::network_threads) {

@@ -28,6 +28,7 @@ mod scrubbing;
 mod signals;
 mod stale_voters;
 mod suspended_deletion;
+mod symptoms;
 mod topic_limits;
 
 use std::io::Write;

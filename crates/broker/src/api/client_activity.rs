@@ -4,10 +4,11 @@ use std::sync::atomic::Ordering;
 
 use raftsman_env::time::Instant;
 use raftsman_metadata::{Operation, Resource, ResourceType};
-use raftsman_types::{ErrorCode, TopicId};
+use raftsman_protocol::AnyMessage;
+use raftsman_types::{ErrorCode, MonotonicTime, Principal, TopicId};
 
 use super::Context;
-use crate::clients::{Direction, Failure, Subject, is_routine};
+use crate::clients::{Direction, Failure, Identity, Subject, Work, is_routine};
 
 impl<S> Context<S> {
     /// Records an authorization result in the connection's activity. A denial is recorded as a failure. A granted
@@ -27,11 +28,50 @@ impl<S> Context<S> {
 
     /// Counts the request, and records the response's error, unless the handler has already recorded a failure for this
     /// request.
-    pub(super) fn note_response(&self, version: i16, error: Option<ErrorCode>, now: Instant) {
+    pub(super) fn note_response(
+        &self,
+        version: i16,
+        response: Option<&dyn AnyMessage>,
+        error: Option<ErrorCode>,
+        now: Instant,
+    ) {
         let Some(clients) = &self.connection.clients else { return };
         self.connection.activity.0.lock().on_request(self.api, version, clients.time_of(now));
-        if let Some(code) = error.filter(|_| !self.has_failed.load(Ordering::Relaxed)) {
-            self.note_failure(code, Subject::None, "");
+        if self.has_failed.load(Ordering::Relaxed) {
+            return;
+        }
+        match (error, Work::of(self.api).zip(response)) {
+            (Some(code), work) => {
+                self.note_failure(code, Subject::None, "");
+                // A disabled group type is rejected before the client is authorized.
+                if let Some((work, _)) = work.filter(|_| code != ErrorCode::UnsupportedVersion) {
+                    self.note_failed_work(work, code, Subject::None, "");
+                }
+            }
+            (None, Some((work, response))) => {
+                let mut is_success = true;
+                response.for_each_error(&mut |code| is_success &= code == ErrorCode::None.code());
+                if is_success {
+                    self.note_successful_work(work, clients.time_of(now));
+                }
+            }
+            (None, None) => {}
+        }
+    }
+
+    pub(super) fn note_successful_work(&self, work: Work, now: MonotonicTime) {
+        if let Some(clients) = self.connection.clients.as_ref().filter(|_| self.caller.principal != Principal::Node) {
+            let client = || Identity::of(&self.caller, self.peer.address.ip());
+            clients.symptoms.on_success(work, &self.connection.working, client, now);
+        }
+    }
+
+    /// Only for an authorized client, because others must not be able to fail a health check.
+    fn note_failed_work(&self, work: Work, code: ErrorCode, subject: Subject, message: &str) {
+        if let Some(clients) = self.connection.clients.as_ref().filter(|_| self.caller.principal != Principal::Node) {
+            let client = Identity::of(&self.caller, self.peer.address.ip());
+            let failure = Failure::new(Some(self.api), code, subject, message, clients.now());
+            clients.symptoms.on_failure(work, &self.connection.working, client, failure);
         }
     }
 
@@ -60,6 +100,9 @@ impl Context {
             return;
         }
         self.note_failure(code, Subject::resource(ResourceType::Topic, topic), reason);
+        if !topic.is_empty() && self.permits(Operation::Write, Resource::Topic(topic)) {
+            self.note_failed_work(Work::Writes, code, Subject::resource(ResourceType::Topic, topic), reason);
+        }
         if !code.is_retriable() || code == CorruptMessage {
             self.state.clients.rejections.write(&self.caller, topic, code, reason, self.state.clients.now());
         }

@@ -10,7 +10,7 @@ use futures::task::AtomicWaker;
 use super::fetch_sessions::LastFetch;
 use super::produce_queue::ProduceHistory;
 use super::steering::{Disconnect, Liveness};
-use crate::clients::{Clients, SharedActivity};
+use crate::clients::{Clients, SharedActivity, Working};
 use crate::coordinator::CommitOrder;
 use crate::share::ShareConnection;
 use crate::steering::Software;
@@ -29,6 +29,7 @@ pub struct ConnectionState {
     pub disconnect: Disconnect,
     pub lookups: QueuedLookups,
     pub activity: Arc<SharedActivity>,
+    pub working: Working,
     /// `None` on a controller's listener, which records no activity.
     pub clients: Option<Arc<Clients>>,
 }

@@ -29,6 +29,7 @@ mod metadata_lag;
 mod node;
 mod produce_queue;
 pub mod registry;
+mod response_memory;
 mod security;
 mod share;
 mod startup_gate;

@@ -41,6 +41,7 @@ pub struct Api<S: 'static = BrokerState> {
 type Begin<S> = fn(Arc<Context<S>>, Call) -> ResponseFuture;
 
 /// A request whose header has been parsed and whose body is not decoded yet.
+#[derive(Clone)]
 pub(super) struct Call {
     pub(super) body: Reader,
     /// The size of the request with its header.
@@ -303,7 +304,7 @@ impl Call {
         let HandlerResponse { response, throttle, memory } = outcome?;
         let now = Instant::now();
         let error = context.state.requests().record_request(key, now - began, response.as_deref());
-        context.note_response(self.version, error, now);
+        context.note_response(self.version, response.as_deref(), error, now);
         let for_mutations = quotas.record_controller_throttle(response.as_deref().map_or(0, AnyMessage::throttle_ms));
         let pause = throttle.max(for_bytes).max(for_time).max(for_mutations);
         let throttle = pause.min(MAX_MUTE);

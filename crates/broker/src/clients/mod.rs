@@ -1,11 +1,12 @@
 //! Records who uses this broker, for `raftsman clients`. Each connection keeps its own counts, and the counts are added
 //! up only when they are requested. Nothing is written to disk.
 //!
-//! Reading order: `activity` (a connection's counts), this file, `rejection_log`.
+//! Reading order: `activity` (a connection's counts), this file, `rejection_log`, `symptoms`.
 
 mod activity;
 mod meter;
 mod rejection_log;
+mod symptoms;
 #[cfg(test)]
 mod tests;
 
@@ -23,6 +24,9 @@ use tokio::sync::Semaphore;
 pub use activity::{Activity, Failure, Subject};
 pub(crate) use activity::{Direction, MAX_NAME_BYTES, is_routine};
 use rejection_log::RejectionLog;
+use symptoms::Symptoms;
+pub use symptoms::Working;
+pub(crate) use symptoms::{Symptom, Work};
 
 use crate::peers::without_incarnation;
 
@@ -64,6 +68,7 @@ pub struct Clients {
     closed: Mutex<ClosedClients>,
     topic_permits: Arc<Semaphore>,
     pub(crate) rejections: RejectionLog,
+    pub(crate) symptoms: Symptoms,
 }
 
 /// Keeps a connection in [`Clients`] until it is dropped.
@@ -89,6 +94,7 @@ impl Default for Clients {
             closed: Mutex::default(),
             topic_permits: Arc::new(Semaphore::new(MAX_WIDE_CONNECTIONS)),
             rejections: RejectionLog::default(),
+            symptoms: Symptoms::default(),
         }
     }
 }

@@ -4,6 +4,7 @@ pub(crate) mod integrity;
 
 pub(crate) mod queues;
 mod storage;
+mod symptoms;
 
 use std::sync::Arc;
 
@@ -14,6 +15,7 @@ pub(crate) fn watch(state: &Arc<BrokerState>) {
     let conditions = &state.config.conditions;
     conditions.watch(state, crate::coordinator::failures::conditions);
     conditions.watch(state, |state| Vec::from_iter(state.quotas.condition(state.config.node_id)));
+    conditions.watch(state, symptoms::conditions);
     storage::watch(state);
     conditions.watch_blocking("its queues", state, queues::of_queues);
     conditions.watch_blocking("its cluster links", state, |state| state.links.conditions());

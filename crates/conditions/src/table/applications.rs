@@ -6,6 +6,15 @@ use crate::Line::{Advice, Each, Labelled, Summary};
 pub const MIN_FAILING_JOBS: usize = 10;
 
 kinds! {
+    REQUESTS_FAILING = Critical "requests-failing" "A broker rejects all requests of one kind" {
+        line: Each("Requests failing"),
+        remedy: "Look up the error. `raftsman clients` shows all clients that get it",
+        page: "troubleshooting#producers-get-errors",
+    }
+    CLIENT_FAILING = Warning "client-failing" "All requests of one kind fail for an application" {
+        remedy: "Look up the error. `raftsman clients` shows all clients that get it",
+        page: "troubleshooting#producers-get-errors",
+    }
     QUEUE_BLOCKED = Problem "queues" "A queue is blocked" {
         line: Labelled("Queue blocked"),
         remedy: "Repair the dead-letter topic, or see the limit of waiting records",

@@ -2,7 +2,7 @@
 
 use super::{
     CHECK_FAILED, CONDITIONS_UNKNOWN, COORDINATOR_FAILING, CORRUPTION_UNKNOWN, DELETION_UNKNOWN, HIDDEN,
-    INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED, LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING,
+    INTERNAL_TOPIC_MISSING, ISR_UNCONFIRMED, LINKS_UNKNOWN, NOT_CHECKED, REGISTRY_FAILING, REQUESTS_FAILING,
 };
 use crate::Line::{Advice, Each, Joined, Labelled, Summary};
 
@@ -93,7 +93,7 @@ kinds! {
         line: Joined("Without leader"),
         remedy: "Start the replicas' brokers with their original disks. An unclean election can lose records",
         page: "troubleshooting#a-partition-is-offline",
-        causes: &[&UNDER_REPLICATED, &COORDINATOR_FAILING, &REGISTRY_FAILING],
+        causes: &[&UNDER_REPLICATED, &COORDINATOR_FAILING, &REGISTRY_FAILING, &REQUESTS_FAILING],
         alerts: &["RaftsmanPartitionsOffline"],
     }
     UNSERVED = Critical "unserved" "Some leaders are not serving" {

@@ -45,6 +45,7 @@ kinds! {
         line: Labelled("Budget exhausted"),
         remedy: "Stop the named client, or raise the named setting",
         page: "memory-limits#make-room",
+        causes: &[&super::REQUESTS_FAILING],
         alerts: &["RaftsmanClientBudgetRejects", "RaftsmanEstablishedProducersEvicted"],
     }
     BUDGET_FILLING = Warning "budget-filling" "A budget is nearly full" {
@@ -67,6 +68,10 @@ kinds! {
         remedy: "Stop the application that leaks connections, or raise the named limit",
         page: "limits#connections",
         alerts: &["RaftsmanFilesRunOut"],
+    }
+    THREADS_EXHAUSTED = Warning "threads-exhausted" "A node cannot start threads" {
+        remedy: "Raise the limit of tasks: `TasksMax` of the unit, the PID limit of the container, or `ulimit -u`",
+        page: "limits#threads",
     }
     NETWORK_MEMORY = Warning "network-memory" "Clients wait for request or response memory" {
         remedy: "Look for slow clients, or give the node more memory and raise the named setting",

@@ -1,6 +1,6 @@
 //! Disks, corruption, replication throttles, backups and object storage.
 
-use super::{BROKER_DOWN, DEMOTED, OFFLINE, QUORUM_LOST, UNDER_MIN_ISR, UNRESPONSIVE, UNSERVED};
+use super::{BROKER_DOWN, DEMOTED, OFFLINE, QUORUM_LOST, REQUESTS_FAILING, UNDER_MIN_ISR, UNRESPONSIVE, UNSERVED};
 use crate::Line::{Advice, Each, Joined, Labelled};
 
 kinds! {
@@ -14,7 +14,7 @@ kinds! {
         line: Joined("Full directories"),
         remedy: "Never remove segment files. Enlarge the volume, or lower the retention of a large topic",
         page: "disk-failures#full-disks",
-        causes: &[&DEMOTED, &OFFLINE, &UNSERVED, &METADATA_DISK_FULL, &COMPACTION_FAILING, &MOVE_FAILED],
+        causes: &[&DEMOTED, &OFFLINE, &UNSERVED, &METADATA_DISK_FULL, &COMPACTION_FAILING, &MOVE_FAILED, &REQUESTS_FAILING],
         alerts: &["RaftsmanDiskFull"],
     }
     DIRECTORY_FAILED = Problem "failed" "A log directory has failed" {

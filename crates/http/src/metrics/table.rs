@@ -106,7 +106,7 @@ metrics! {
         PARTITION_BUDGET_USED = Gauge "raftsman_partition_budget_used_bytes" []
             "Estimated memory of this node's replicas, and of the metadata of all topics and partitions.";
         FETCH_MEMORY_WAITS = Counter "raftsman_fetch_memory_waits_total" []
-            "Times that a fetch waited because `queued.max.response.bytes` was exhausted.";
+            "Times that a fetch or another large response waited because `queued.max.response.bytes` was exhausted.";
         FETCH_ZERO_COPY_BYTES = Counter "raftsman_fetch_zero_copy_bytes_total" []
             "Record bytes that Fetch responses sent directly from the page cache.";
         STALLED_CONNECTIONS = Counter "raftsman_network_stalled_connections_total" []
@@ -125,7 +125,7 @@ metrics! {
         CONNECTIONS_OPENED = Counter "kafka_server_socket_server_metrics_connection_creation_total" ["listener"]
             "Accepted connections.";
         CONNECTIONS_REJECTED = Counter "kafka_server_socket_server_metrics_connection_refusal_total" ["listener"]
-            "Connections rejected because of max.connections.per.ip.";
+            "Connections rejected because of a connection limit.";
         AUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_successful_authentication_total" ["listener"]
             "Successful SASL authentications, excluding re-authentications.";
         FAILED_AUTHENTICATIONS = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"]

@@ -47,6 +47,8 @@ pub struct VolumeSpace {
     pub total: u64,
     /// Space that can still be written.
     pub free: u64,
+    /// Whether only a few more files can be created.
+    pub lacks_inodes: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -20,6 +20,9 @@ use super::read_window::ReadWindow;
 use super::volume::{Devices, RealVolume};
 use super::{DirectoryEntry, File, FileLock, FileSystem, OpenMode, Volume, VolumeSpace, ZeroCopy, ZeroCopyFile};
 
+/// Enough for a new segment with its indexes, and for the checkpoints.
+const MIN_FREE_INODES: u64 = 16;
+
 /// The real file system. Each log directory has its own instance, because an instance caches which features the
 /// directory's file system supports. Clones share this state.
 #[derive(Debug, Clone)]
@@ -190,7 +193,9 @@ impl FileSystem for RealFs {
         let volume = rustix::fs::statvfs(path)?;
         // Space reserved for root is not counted.
         let bytes = |blocks: u64| blocks.saturating_mul(volume.f_frsize);
-        Ok(VolumeSpace { total: bytes(volume.f_blocks), free: bytes(volume.f_bavail) })
+        // A file system without a limit reports no inodes at all.
+        let lacks_inodes = volume.f_files > 0 && volume.f_favail < MIN_FREE_INODES;
+        Ok(VolumeSpace { total: bytes(volume.f_blocks), free: bytes(volume.f_bavail), lacks_inodes })
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {

@@ -289,7 +289,7 @@ impl FileSystem for MemoryFs {
 
     fn space(&self, _path: &Path) -> io::Result<VolumeSpace> {
         let state = self.state();
-        Ok(VolumeSpace { total: state.capacity.unwrap_or(u64::MAX), free: state.free() })
+        Ok(VolumeSpace { total: state.capacity.unwrap_or(u64::MAX), free: state.free(), lacks_inodes: false })
     }
 
     fn open_volume(&self, path: &Path) -> io::Result<Arc<dyn Volume>> {

@@ -188,6 +188,7 @@ impl MetadataImage {
         file: &StaticSettings,
     ) -> Result<(), InvalidConfig> {
         self.check_delivery_delay(topic, settings, file)?;
+        self.check_internal_retention(topic, settings)?;
         SchemaValidation::check_together(settings)?;
         // A broker whose release predates `raftsman.metadata.version` 1 would ignore the schema validation settings and
         // accept any record. So require level 1, which keeps such brokers from registering.

@@ -7,6 +7,7 @@ mod balancer;
 mod broker_layers;
 mod cordoned;
 mod delivery_delay;
+mod internal_topics;
 mod layers;
 mod replication;
 mod retention_units;

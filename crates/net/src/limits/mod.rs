@@ -216,6 +216,10 @@ impl ConnectionLimits {
         Some(ConnectionPermit { _counted: Box::new((slots, of_address, of_brokers)), reserved_because })
     }
 
+    pub(crate) fn by_address(&self) -> Vec<(IpAddr, usize)> {
+        self.all.counts()
+    }
+
     pub(crate) fn usage(&self) -> Vec<ConnectionUsage> {
         let listeners = self.listeners.lock();
         let of_listeners = listeners.iter().map(|(name, listener)| (Some(name.clone()), &listener.permits));

@@ -29,6 +29,10 @@ impl PerAddress {
         *open.entry(address).or_default() += 1;
         Some(Counted { address, open: Arc::clone(&self.open) })
     }
+
+    pub(crate) fn counts(&self) -> Vec<(IpAddr, usize)> {
+        self.open.lock().iter().map(|(address, count)| (*address, *count)).collect()
+    }
 }
 
 impl Drop for Counted {

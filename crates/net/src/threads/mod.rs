@@ -112,6 +112,11 @@ impl NetworkThreads {
         self.shared.limits.usage()
     }
 
+    /// The number of open connections of each address.
+    pub fn connections_by_address(&self) -> Vec<(std::net::IpAddr, usize)> {
+        self.shared.limits.by_address()
+    }
+
     /// Whether `queued.max.request.bytes` is exhausted at this moment.
     pub fn lacks_request_memory(&self) -> bool {
         self.shared.budget.is_spent()

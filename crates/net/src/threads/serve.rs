@@ -133,6 +133,7 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
         Err(end) => return listener.log_end(&peer, &end, false),
     };
     if let (End::Full, Some(limit)) = (&end, place.reserved_because) {
+        listener.metrics.rejected.add(1);
         shared.limits.shortages.record_rejection(&peer.listener, limit, peer.address.ip());
     }
     let (End::Frame(FrameError::Http2Preface), Some(http2)) = (&end, &listener.http2) else {

@@ -36,7 +36,10 @@ pub(crate) fn full_and_failed(replicas: &Replicas) -> Vec<Condition> {
     // Without a reserve, `is_full` is true only between a failed write and the next check.
     let full = replicas.directories.online().filter(|it| it.is_full() || it.free_bytes() == Some(0)).map(|it| {
         let left = it.free_bytes().unwrap_or(0);
-        Condition::new(&DISK_FULL, format!("{} ({left} bytes left, Produce is refused)", name(&it.path)))
+        let condition =
+            Condition::new(&DISK_FULL, format!("{} ({left} bytes left, Produce is refused)", name(&it.path)));
+        let remedy = "has no free inodes, as `df -i` shows. Remove other programs' files, or enlarge the volume";
+        if it.lacks_inodes() { condition.with_remedy(format!("{} {remedy}", name(&it.path))) } else { condition }
     });
     failed.chain(full).collect()
 }

@@ -191,6 +191,11 @@ impl<O: DirectoryOwner> Directory<O> {
         self.space.last_level() < SpaceLevel::Sufficient
     }
 
+    /// Whether the directory is full because no file can be created.
+    pub fn lacks_inodes(&self) -> bool {
+        self.space.lacks_inodes()
+    }
+
     /// Free bytes at the last disk space check, if there was one.
     pub fn free_bytes(&self) -> Option<u64> {
         self.space.free_bytes()

@@ -1,5 +1,5 @@
 use std::path::Path;
-use std::sync::atomic::{AtomicI64, AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, AtomicU64, Ordering};
 
 use raftsman_log::fs::FileSystem;
 
@@ -42,6 +42,7 @@ pub(crate) struct DiskSpace {
     /// Free bytes at the last disk space check; [`UNKNOWN`] before the first.
     free_bytes: AtomicU64,
     total_bytes: AtomicU64,
+    lacks_inodes: AtomicBool,
 }
 
 impl DiskSpace {
@@ -53,6 +54,7 @@ impl DiskSpace {
             level: AtomicU8::new(SpaceLevel::Sufficient as u8),
             free_bytes: AtomicU64::new(UNKNOWN),
             total_bytes: AtomicU64::new(0),
+            lacks_inodes: AtomicBool::new(false),
         }
     }
 
@@ -81,6 +83,10 @@ impl DiskSpace {
         self.total_bytes.load(Ordering::Relaxed)
     }
 
+    pub fn lacks_inodes(&self) -> bool {
+        self.lacks_inodes.load(Ordering::Relaxed)
+    }
+
     /// Records that a write failed because the disk is full.
     pub fn mark_exhausted(&self, directory: &Path) {
         self.until_check.store(0, Ordering::Relaxed);
@@ -100,7 +106,7 @@ impl DiskSpace {
         bytes: usize,
         make_space: &dyn Fn() -> bool,
     ) -> SpaceLevel {
-        let (space, reserve) = loop {
+        let (space, reserve, lacks_inodes) = loop {
             let space = match fs.space(directory) {
                 Ok(space) => space,
                 Err(error) => {
@@ -110,14 +116,17 @@ impl DiskSpace {
             };
             let reserve = self.reserve_of(space.total);
             let margin = (reserve / 10).max((space.total / MARGIN_PART).min(CHECK_EVERY_BYTES));
-            if space.free >= reserve + margin + bytes as u64 || !make_space() {
-                break (space, reserve);
+            // Some network file systems always report no free inodes, so they count only after a write has failed.
+            let lacks_inodes = space.lacks_inodes && self.last_level() == SpaceLevel::Exhausted;
+            if space.free >= reserve + margin + bytes as u64 && !lacks_inodes || !make_space() {
+                break (space, reserve, lacks_inodes);
             }
         };
         // Hysteresis: once clients' writes were rejected, 10% more than the reserve has to be free before they are
         // accepted again. Otherwise the level would flap.
         let needed = if self.last_level() == SpaceLevel::Sufficient { reserve } else { reserve + reserve / 10 };
         let level = match space.free {
+            _ if lacks_inodes => SpaceLevel::Exhausted,
             free if reserve > 0 && free < reserve / 2 => SpaceLevel::Exhausted,
             free if free < needed => SpaceLevel::Reserve,
             _ => SpaceLevel::Sufficient,
@@ -127,6 +136,9 @@ impl DiskSpace {
         self.until_check.store(i64::try_from(until_check).unwrap_or(i64::MAX), Ordering::Relaxed);
         self.free_bytes.store(space.free, Ordering::Relaxed);
         self.total_bytes.store(space.total, Ordering::Relaxed);
+        if !self.lacks_inodes.swap(lacks_inodes, Ordering::Relaxed) && lacks_inodes {
+            tracing::error!(directory = %directory.display(), "the disk has no free inodes: remove other programs' files");
+        }
         self.set_level(level, directory);
         level
     }

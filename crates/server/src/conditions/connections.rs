@@ -1,5 +1,7 @@
 //! Connection limits that are reached, or nearly.
 
+use std::cmp::Reverse;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,8 +15,20 @@ const MAX_REJECTION: Duration = Duration::from_secs(20);
 const MAX_NAMED_ADDRESSES: usize = 5;
 
 pub(crate) fn watch(conditions: &NodeConditions, node: i32, threads: &Arc<NetworkThreads>) {
-    conditions.watch(threads, move |threads| judge(node, &threads.shortages(), &threads.connection_usage()));
+    conditions.watch(threads, move |threads| {
+        let mut found = judge(node, &threads.shortages(), &threads.connection_usage());
+        for condition in found.iter_mut().filter(|it| it.kind != &CONNECTIONS_LIMITED) {
+            condition.message += &largest_holders(threads.connections_by_address());
+        }
+        found
+    });
     conditions.watch(threads, move |threads| super::handshakes::conditions(node, threads.metrics()));
+}
+
+fn largest_holders(mut counts: Vec<(IpAddr, usize)>) -> String {
+    counts.sort_unstable_by_key(|(address, count)| (Reverse(*count), *address));
+    let named = counts.iter().take(MAX_NAMED_ADDRESSES).map(|(address, count)| format!("{address} ({count})"));
+    format!(". Most connections are from {}", Vec::from_iter(named).join(", "))
 }
 
 pub(crate) fn of_accept_errors(node: i32) -> Option<Condition> {

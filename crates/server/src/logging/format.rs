@@ -97,11 +97,38 @@ where
     fn format_event(&self, _: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let mut content = Content::default();
         event.record(&mut content);
+        if event.metadata().target() != COMPLETE_TARGET {
+            content.shorten();
+        }
         writer.write_str(&self.line(*event.metadata().level(), event.metadata().target(), content))
     }
 }
 
+/// Clients choose names of up to 32 kB, which would otherwise flood the log.
+const MAX_TEXT_BYTES: usize = 2048;
+/// The audit log names everything that an authorized user has changed.
+const COMPLETE_TARGET: &str = "raftsman_audit::change";
+
+/// Removes the middle of a long text, because its ends say what has happened.
+fn shorten(text: &mut String) {
+    if text.len() > MAX_TEXT_BYTES {
+        let kept = MAX_TEXT_BYTES / 2;
+        let omitted = text.floor_char_boundary(kept)..text.ceil_char_boundary(text.len() - kept);
+        text.replace_range(omitted.clone(), &format!("…({} bytes omitted)…", omitted.len()));
+    }
+}
+
 impl Content {
+    fn shorten(&mut self) {
+        shorten(&mut self.message);
+        for (_, text, value) in &mut self.fields {
+            shorten(text);
+            if let Value::String(text) = value {
+                shorten(text);
+            }
+        }
+    }
+
     pub(super) fn of(message: &str) -> Content {
         Content { message: message.to_owned(), fields: Vec::new() }
     }
@@ -152,6 +179,16 @@ mod tests {
         let line = text.strip_suffix('\n').unwrap();
         assert!(line.chars().all(|c| c == 'ü' || (' '..='~').contains(&c)), "{line:?}");
         line.to_owned()
+    }
+
+    #[test]
+    fn a_long_name_is_cut_out_of_its_line() {
+        let mut content = Content::of(&format!("group x{} has no members", "ü".repeat(15_000)));
+        content.shorten();
+        let message = content.message;
+        assert!(
+            message.len() < MAX_TEXT_BYTES + 40 && message.starts_with("group x") && message.ends_with("no members")
+        );
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::faults::{RequestFaults, Target};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context, HandlerResponse};
-use crate::clients::Direction;
+use crate::clients::{Direction, Work};
 use crate::faults::RequestKind;
 use raftsman_replica_manager::{
     Acks, AppendError, AppendOrigin, Appended, Appender, HeldWakes, TransactionalBatch, ValidBatch,
@@ -175,6 +175,9 @@ fn note_activity(ctx: &Context, topics: &[Topic], acks: i16, arrived: Instant) {
             let name = image.topic(TopicId(topic.topic_id)).map_or(&*topic.name, |found| &found.name);
             ctx.note_rejected_write(name, rejection.code, rejection.summary());
         }
+    }
+    if topics.iter().flat_map(|topic| &topic.appends).any(|append| append.outcome.is_ok()) {
+        ctx.note_successful_work(Work::Writes, now);
     }
 }
 
