@@ -106,7 +106,7 @@ fn restart(cluster: &mut ProcessCluster, id: i32, libraries: &[Library]) {
 fn standbys_pools_and_shared_ids_see_no_error_and_no_close() {
     let directory = tempfile::tempdir().unwrap();
     let libraries = Library::all(directory.path());
-    let (mut cluster, proxies) = start_behind_proxies(3, &[]);
+    let (mut cluster, proxies) = start_behind_proxies(3, &[("auto.leader.rebalance.enable", "false")]);
     let (servers, tools) = (addresses(&proxies), cluster.tools());
     prepare(&tools, &libraries, 3);
     let mut instances = Vec::new();

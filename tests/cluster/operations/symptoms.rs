@@ -56,14 +56,12 @@ fn rejected_writes_fail_the_check_unless_others_succeed_or_the_client_lacks_perm
 fn a_node_that_cannot_start_threads_keeps_serving() {
     require(&[Need::Root]);
     // The limit does not apply to root.
-    let as_user = ["setpriv", "--ruid=54329", "--bounding-set=-sys_resource,-sys_admin"];
+    let as_user = ["setpriv", "--ruid=54329", "--bounding-set=-sys_resource,-sys_admin", "prlimit", "--nproc=200"];
     let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(1, &[]));
     cluster.node(1).launch_through(&as_user);
     cluster.start_nodes();
-    let process = cluster.node(1).process_id().expect("the node runs").to_string();
-    let mut limit = Command::new("setpriv");
-    limit.args(["--ruid=54329", "prlimit", "--nproc=1:", "--pid", &process]);
-    assert!(limit.status().expect("prlimit starts").success());
+    let other_process = || Command::new("setpriv").args(["--ruid=54329", "--pdeathsig=KILL", "sleep", "300"]).spawn();
+    let others = Vec::from_iter((0..200).map(|_| other_process().expect("sleep starts")));
     wait_for_health(cluster.node(1), true, &["cannot start a thread"]);
     // Idle threads end after ten seconds.
     std::thread::sleep(Duration::from_secs(20));
@@ -71,4 +69,7 @@ fn a_node_that_cannot_start_threads_keeps_serving() {
     let load = cluster.load("orders", 20);
     load.wait_for_acks(100, WAIT_TIMEOUT);
     load.stop_and_check();
+    for mut other in others {
+        other.kill().and_then(|()| other.wait()).expect("sleep ends");
+    }
 }

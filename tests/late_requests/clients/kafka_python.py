@@ -1,6 +1,7 @@
 """Runs the commands that `../client.rs` describes with kafka-python: BOOTSTRAP."""
 
 import sys
+import time
 
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.errors import KafkaError
@@ -17,15 +18,22 @@ class Application:
         self.consumer.assign([INPUT])
         self.consumer.committed(INPUT)
 
+    def join(self) -> None:
+        self.consumer.unsubscribe()
+        self.consumer.subscribe([INPUT.topic])
+        # kafka-python may join once more when its metadata arrives, which needs further polls.
+        generation, changed = -1, time.monotonic()
+        while not self.consumer.assignment() or time.monotonic() < changed + 1:
+            self.consumer.poll(100)
+            if generation != self.consumer.group_metadata().generation_id:
+                generation, changed = self.consumer.group_metadata().generation_id, time.monotonic()
+
     def run(self, command: list[str]) -> None:
         match command:
             case ["init"]:
                 self.producer.init_transactions()
             case ["join"]:
-                self.consumer.unsubscribe()
-                self.consumer.subscribe([INPUT.topic])
-                while not self.consumer.assignment():
-                    self.consumer.poll(100)
+                self.join()
             case ["commit-offset", offset]:
                 self.consumer.commit(input_at(offset))
             case ["begin"]:
