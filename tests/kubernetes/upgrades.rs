@@ -87,7 +87,7 @@ fn old_pods_survive_an_unchecked_typo() {
     signal("kafka-1", "KILL");
     run("kubectl wait --for jsonpath={.status.containerStatuses[0].restartCount}=1 pod/kafka-1 --timeout 2m");
     run("kubectl wait --for condition=Ready pod/kafka-0 pod/kafka-1 --timeout 2m");
-    assert_has(&run("kubectl logs deployment/kafka-rollout --tail 1"), "kafka-2");
+    assert_has(&run("kubectl logs deployment/kafka-rollout --all-pods --tail 1"), "kafka-2");
     run("helm rollback kafka --wait --no-hooks");
     let after = of_pods(".metadata.uid");
     assert_eq!(after[..2], before[..2]);

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use raftsman_env::time::Instant;
 use raftsman_metadata::{Operation, Resource, ResourceType};
-use raftsman_protocol::AnyMessage;
+use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{ErrorCode, MonotonicTime, Principal, TopicId};
 
 use super::Context;
@@ -48,6 +48,8 @@ impl<S> Context<S> {
                     self.note_failed_work(work, code, Subject::None, "");
                 }
             }
+            // Producers without transactions send this request too.
+            (None, _) if self.api == ApiKey::InitProducerId => {}
             (None, Some((work, response))) => {
                 let mut is_success = true;
                 response.for_each_error(&mut |code| is_success &= code == ErrorCode::None.code());

@@ -61,6 +61,8 @@ pub(crate) struct Symptom {
     pub age: Duration,
     /// Whether no other client has succeeded meanwhile.
     pub affects_all: bool,
+    /// Whether no work of another kind has succeeded either.
+    pub is_alone: bool,
 }
 
 #[derive(Default)]
@@ -106,10 +108,19 @@ impl Symptoms {
             .iter()
             .filter(|(_, (first, last))| last.at.since(*first) >= MIN_DURATION && now.since(last.at) <= MAX_GAP);
         let symptom = |((work, client), (first, last)): (&(Work, Identity), &(MonotonicTime, Failure))| {
-            let succeeded =
-                MonotonicTime::from_millis(self.succeeded[*work as usize].load(Relaxed).saturating_sub(1) * 1000);
-            let affects_all = last.at.since(succeeded) >= MIN_DURATION;
-            Symptom { work: *work, client: client.clone(), last: last.clone(), age: now.since(*first), affects_all }
+            let is_long_ago = |second: &AtomicU64| {
+                last.at.since(MonotonicTime::from_millis(second.load(Relaxed).saturating_sub(1) * 1000)) >= MIN_DURATION
+            };
+            let (affects_all, is_alone) =
+                (is_long_ago(&self.succeeded[*work as usize]), self.succeeded.iter().all(is_long_ago));
+            Symptom {
+                work: *work,
+                client: client.clone(),
+                last: last.clone(),
+                age: now.since(*first),
+                affects_all,
+                is_alone,
+            }
         };
         lasting.map(symptom).collect()
     }

@@ -9,13 +9,27 @@ use crate::clients::{Subject, Symptom};
 
 pub(super) fn conditions(state: &BrokerState) -> Vec<Condition> {
     let mut symptoms = state.clients.symptoms.lasting(state.clients.now());
+    if state.metadata.load().brokers.len() > 1 {
+        excuse_single_applications(&mut symptoms);
+    }
     // One client stands for all that get the same error.
     symptoms.sort_by_key(|it| (it.work, it.last.code.code()));
     symptoms.dedup_by(|a, b| a.affects_all && b.affects_all && (a.work, a.last.code) == (b.work, b.last.code));
     symptoms.into_iter().map(|symptom| condition(state.config.node_id.0, symptom)).collect()
 }
 
-fn condition(node: i32, Symptom { work, client, last, age, affects_all }: Symptom) -> Condition {
+/// A working broker may happen to get one kind of request only from a misconfigured application, while other
+/// applications use other brokers for that.
+fn excuse_single_applications(symptoms: &mut [Symptom]) {
+    symptoms.sort_by_key(|it| it.work);
+    for of_work in symptoms.chunk_by_mut(|a, b| a.work == b.work) {
+        if of_work.iter().all(|it| it.client.client_id == of_work[0].client.client_id && !it.is_alone) {
+            of_work.iter_mut().for_each(|it| it.affects_all = false);
+        }
+    }
+}
+
+fn condition(node: i32, Symptom { work, client, last, age, affects_all, .. }: Symptom) -> Condition {
     let (work, error) = (work.name(), last.code.name());
     let client = format!("client {:?} at {}", client.client_id, client.host);
     let (kind, mut message) = match affects_all {
@@ -55,4 +69,27 @@ fn remedy(error: ErrorCode) -> Option<&'static str> {
         }
         _ => return Option::None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clients::{Failure, Identity, Work};
+
+    #[test]
+    fn one_application_fails_the_check_only_if_the_broker_does_nothing_else() {
+        for (clients, is_alone, fails) in [("aa", false, false), ("a", true, true), ("ab", false, true)] {
+            let symptom = |id: char| Symptom {
+                work: Work::Transactions,
+                client: Identity { host: [127, 0, 0, 1].into(), user: None, client_id: id.to_string().into() },
+                last: Failure::new(None, ErrorCode::InvalidTransactionTimeout, Subject::None, "", Default::default()),
+                age: Default::default(),
+                affects_all: true,
+                is_alone,
+            };
+            let mut symptoms = Vec::from_iter(clients.chars().map(symptom));
+            excuse_single_applications(&mut symptoms);
+            assert!(symptoms.iter().all(|it| it.affects_all == fails), "{clients}");
+        }
+    }
 }

@@ -36,14 +36,21 @@ struct Rollout<'a> {
     arguments: &'a RolloutArguments,
     /// The generations of the StatefulSets whose rollout has ended.
     finished: Vec<Value>,
+    /// Decided once, so that an override applies to no later rollout.
+    is_forced: Option<bool>,
     has_replaced_down_pods: bool,
     reported: String,
 }
 
 /// Runs until the pod ends.
 pub async fn run(arguments: &RolloutArguments) -> Result<(), Failure> {
-    let mut rollout =
-        Rollout { arguments, finished: Vec::new(), has_replaced_down_pods: false, reported: String::new() };
+    let mut rollout = Rollout {
+        arguments,
+        finished: Vec::new(),
+        is_forced: None,
+        has_replaced_down_pods: false,
+        reported: String::new(),
+    };
     loop {
         if let Err(failure) = rollout.advance().await {
             complain!("WARN {failure}; trying again");
@@ -73,7 +80,10 @@ impl Rollout<'_> {
             self.report("Waiting for the StatefulSet to be updated.".to_owned());
             return Ok(());
         }
-        let is_forced = allow_degraded.as_ref().is_some_and(|token| is_override_current(token, &sets));
+        let is_forced = *self.is_forced.get_or_insert_with(|| {
+            let is_degraded = sets.iter().flat_map(|set| &set.pods).any(|pod| pod.state != State::Ready);
+            is_degraded && allow_degraded.as_ref().is_some_and(|token| is_override_current(token, &sets))
+        });
         if is_forced && !self.has_replaced_down_pods {
             // They serve nobody, and the other pods may need a majority of them to become ready.
             for pod in sets.iter().flat_map(|set| &set.pods).filter(|pod| pod.must_restart && pod.state == State::Down)
@@ -97,7 +107,7 @@ impl Rollout<'_> {
             }
             Step::Done => {
                 std::fs::write(ready_file, "").map_err(Failure::system("cannot write the ready file"))?;
-                self.finished = generations;
+                (self.finished, self.is_forced) = (generations, Some(false));
                 self.report("All pods are up to date and ready.".to_owned());
             }
         }
