@@ -63,6 +63,8 @@ enum Step {
     Restart {
         corrupt: usize,
     },
+    /// Deletes the older segments, which may hold the start of an open transaction, and restarts.
+    TrimAndRestart,
     Die {
         survival: u8,
     },
@@ -87,6 +89,7 @@ fn step() -> impl Strategy<Value = Step> {
         3 => (2usize..12).prop_map(|keys| Step::Compact { keys }),
         1 => Just(Step::Later),
         1 => (0usize..20).prop_map(|corrupt| Step::Restart { corrupt }),
+        1 => Just(Step::TrimAndRestart),
         2 => (0u8..50).prop_map(|survival| Step::Die { survival }),
         1 => Just(Step::TakeOver),
     ]
@@ -285,6 +288,12 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
             // Otherwise the offset would go back when a replica that has kept running becomes the leader.
             assert!(corrupted.is_some() || rig.log.last_stable_offset() == stable, "the restart has moved {stable}");
         }
+        Step::TrimAndRestart => {
+            let bytes = rig.log.size_in_bytes() as i64 / 3;
+            for step in [Step::Roll, Step::Retain { bytes }, Step::Restart { corrupt: usize::MAX }] {
+                apply(rig, model, &step);
+            }
+        }
         Step::Die { survival } => die(rig, model, *survival),
         Step::TakeOver => take_over(rig, model),
     }
@@ -395,7 +404,7 @@ fn seed() -> u64 {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 128, rng_seed: RngSeed::Fixed(seed()), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, cases: 512, rng_seed: RngSeed::Fixed(seed()), ..ProptestConfig::default() })]
 
     #[test]
     #[ignore = "slow"]
