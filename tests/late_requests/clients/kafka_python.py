@@ -1,7 +1,6 @@
 """Runs the commands that `../client.rs` describes with kafka-python: BOOTSTRAP."""
 
 import sys
-import time
 
 from kafka import KafkaConsumer, KafkaProducer, OffsetAndMetadata, TopicPartition
 from kafka.errors import KafkaError
@@ -13,7 +12,9 @@ class Application:
     def __init__(self, bootstrap: str, name: str) -> None:
         self.name = name
         self.producer = KafkaProducer(bootstrap_servers=bootstrap, transactional_id=name)
-        self.consumer = KafkaConsumer(bootstrap_servers=bootstrap, group_id=name, enable_auto_commit=False)
+        self.consumer = KafkaConsumer(
+            bootstrap_servers=bootstrap, group_id=name, enable_auto_commit=False, auto_offset_reset="earliest"
+        )
         self.producer.partitions_for(name)
         self.consumer.assign([INPUT])
         self.consumer.committed(INPUT)
@@ -21,12 +22,9 @@ class Application:
     def join(self) -> None:
         self.consumer.unsubscribe()
         self.consumer.subscribe([INPUT.topic])
-        # kafka-python may join once more when its metadata arrives, which needs further polls.
-        generation, changed = -1, time.monotonic()
-        while not self.consumer.assignment() or time.monotonic() < changed + 1:
-            self.consumer.poll(100)
-            if generation != self.consumer.group_metadata().generation_id:
-                generation, changed = self.consumer.group_metadata().generation_id, time.monotonic()
+        # A poll that times out during the join can leave kafka-python outside its group.
+        while not self.consumer.poll(60_000):
+            pass
 
     def run(self, command: list[str]) -> None:
         match command:
