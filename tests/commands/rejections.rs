@@ -286,6 +286,19 @@ fn balance_keeps_the_throttles_of_the_operator() {
 }
 
 #[test]
+fn the_throttles_of_a_removed_broker_and_topic_do_not_block_balance() {
+    let balance = "raftsman balance --execute --max-disk-usage 100";
+    let left = r#"lock=$(ls .config/raftsman/throttles/*.lock)
+        echo '{"replicas": {"gone": {"leader.replication.throttled.replicas": ["0:9"]}},
+            "rates": {"9": {"leader.replication.throttled.rate": {"before": null, "set": ["5"]}}}}' > ${lock%lock}json"#;
+    let remaining = "echo [$(ls .config/raftsman/throttles | grep json)]";
+    check(
+        &start(""),
+        &[(balance, 0, ""), (left, 0, ""), (balance, 0, "earlier moves are removed"), (remaining, 0, "[]")],
+    );
+}
+
+#[test]
 fn jobs_that_the_reader_of_a_pipe_has_not_used_stay_in_the_queue() {
     let cluster = start("");
     let work = "raftsman kafka-console-share-consumer --topic jobs --group jobs --timeout-ms 60000 --max-messages";

@@ -105,7 +105,9 @@ impl Throttles {
             Some(value) => ConfigChange::Set(name.to_owned(), value),
             None => ConfigChange::Delete(name.to_owned()),
         };
-        for (id, rates) in &self.changes.rates {
+        // A drained broker may have been unregistered since a killed command throttled it.
+        let registered = if self.changes.rates.is_empty() { Vec::new() } else { client.registered_brokers().await? };
+        for (id, rates) in self.changes.rates.iter().filter(|(id, _)| registered.iter().any(|it| it.node_id == **id)) {
             let broker = of(ResourceKind::Broker, &id.to_string());
             let entries = match client.describe_configs(&broker).await {
                 Err(error) if is_down(&error) => Vec::new(),
