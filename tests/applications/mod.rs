@@ -2,5 +2,6 @@
 
 mod console;
 mod groups;
+mod new_groups;
 mod producers;
 mod rig;

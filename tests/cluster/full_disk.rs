@@ -47,6 +47,16 @@ impl SmallDisk {
         }
     }
 
+    /// Leaves no free inodes, or plenty.
+    pub fn exhaust_inodes(&self, is_exhausted: bool) {
+        wait_until("the remount", WAIT_TIMEOUT, || {
+            let volume = rustix::fs::statvfs(&self.0).expect("the disk can be asked");
+            let inodes = volume.f_files - volume.f_ffree + if is_exhausted { 0 } else { 100_000 };
+            let options = format!("remount,nr_inodes={inodes}");
+            Command::new("mount").args(["-o", &options]).arg(&self.0).status().is_ok_and(|status| status.success())
+        });
+    }
+
     pub fn free_space(&self) {
         std::fs::remove_file(self.0.join("filler")).expect("the filler is there");
     }

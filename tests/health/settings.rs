@@ -22,7 +22,7 @@ fn leaked_connections_that_fill_a_listener() {
 }
 
 #[test]
-fn leaked_connections_that_lock_out_the_operator_too() {
+fn leaked_connections_on_the_operators_listener() {
     const LIMIT: usize = 20;
     let mut oracle = Oracle::prepare(&options(1, &[("listener.name.clients.max.connections", &LIMIT.to_string())]));
     oracle.add_client_listener("PLAINTEXT");
@@ -31,7 +31,19 @@ fn leaked_connections_that_lock_out_the_operator_too() {
     oracle.stop_applications();
     let leaked = Vec::from_iter((0..LIMIT).map(|_| TcpStream::connect(&oracle.applications.servers).unwrap()));
     oracle.start_applications();
-    oracle.expect_error("max.connections");
+    oracle.expect(Outage, "connections-exhausted");
+    assert!(oracle.check(&[]).to_string().contains("Most connections are from 127."));
+    drop(leaked);
+    oracle.expect_recovery();
+}
+
+#[test]
+fn leaked_connections_from_the_operators_host() {
+    let mut oracle = Oracle::prepare(&options(1, &[("max.connections.per.ip", "20")]));
+    oracle.launch_nodes();
+    let leaked = Vec::from_iter((0..20).map(|_| TcpStream::connect(&oracle.applications.servers).unwrap()));
+    oracle.start_applications();
+    oracle.expect(Outage, "connections-exhausted");
     drop(leaked);
     oracle.expect_recovery();
 }

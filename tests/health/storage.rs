@@ -173,3 +173,19 @@ fn mount(volume: &Path) {
     fs::rename(volume, volume.with_extension("hidden")).expect("the directory exists");
     fs::rename(volume.with_extension("unmounted"), volume).expect("the volume exists");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_disk_without_free_inodes() {
+    require(&[Need::Root]);
+    let mut oracle = Oracle::prepare(&options(1, &[]));
+    let disk = SmallDisk::mount(&oracle.node(1).data(), 2_000);
+    oracle.launch();
+    // The next write needs a new segment.
+    oracle.run(&format!("kafka-configs --alter --topic {TOPIC} --add-config segment.ms=100"));
+    disk.exhaust_inodes(true);
+    oracle.expect(Outage, "full");
+    assert!(oracle.check(&[]).to_string().contains("inodes"));
+    disk.exhaust_inodes(false);
+    oracle.expect_recovery();
+}

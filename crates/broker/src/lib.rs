@@ -22,7 +22,6 @@ pub mod peers;
 pub mod quotas;
 mod replication_defaults;
 mod reserved_read;
-mod retry_log;
 pub mod schemas;
 pub mod share;
 pub mod steering;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_env::task::JoinSet;
+use raftsman_protocol::readers::CONSOLE_CONSUMER_PREFIX;
 use raftsman_protocol::redrive::{JOURNAL_SUFFIX, RECORD_SUFFIX};
 use raftsman_types::{ErrorCode, TopicPartition};
 
@@ -12,8 +13,6 @@ use crate::{
 };
 
 const MAX_CONCURRENT_GROUPS: usize = 16;
-/// Kafka's console consumer makes up a group with this prefix if it is given none, and then commits nothing.
-const CONSOLE_CONSUMER_PREFIX: &str = "console-consumer-";
 
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use raftsman_protocol::readers::{Readers, Reading};
 pub use raftsman_records::ConsumerLag;
 use raftsman_types::TopicPartition;
 
@@ -40,9 +41,17 @@ pub struct GroupLags {
     pub open_transactions: Offsets,
     /// The `delivery.delay.ms` of the topics that have one.
     pub delays_ms: BTreeMap<Arc<str>, i64>,
+    /// Needed only to find the stalls of groups that have never committed.
+    pub readers: Readers,
 }
 
 impl GroupLags {
+    /// How a group that has never committed reads a topic. Unknown for other groups.
+    pub fn reading(&self, group: &Group, topic: &str) -> Reading {
+        let members = group.described.members.iter().filter(|_| group.has_never_committed());
+        self.readers.of(members.map(|member| (member.host.as_str(), member.client_id.as_str())), topic)
+    }
+
     pub fn unread(&self, group: &Group, at: &TopicPartition) -> Option<ConsumerLag> {
         self.unread.get(&(at.clone(), group.committed.get(at)?.offset)).copied()
     }
@@ -245,7 +254,7 @@ impl Stalls {
                 group.described.members.iter().flat_map(|it| it.assignment.iter().map(|at| (at, &it.member_id)));
             let members = BTreeMap::from_iter(assigned.filter(|(at, _)| group.coverage.uncommitted.contains(at)));
             let member_of = |at: &TopicPartition| members.get(at).copied().cloned();
-            let mut backlogs = BTreeMap::new();
+            let (mut backlogs, mut readings) = (BTreeMap::new(), BTreeMap::new());
             for at in group.partitions().into_iter().filter(|at| lags.has_due_records(group, at)) {
                 let committed = group.committed.get(at).map(|it| it.offset);
                 let end = lags.open_transactions.get(at).or(lags.ends.get(at)).copied();
@@ -261,8 +270,10 @@ impl Stalls {
                 });
                 let new = Backlog { committed, member_id, blocking_transaction, end, since_ms: None };
                 let mut backlog = unchanged.cloned().unwrap_or(new);
-                if !group.has_never_committed() && (committed.is_some() || end > backlog.end || was_empty) {
-                    backlog.since_ms.get_or_insert(now_ms);
+                match *readings.entry(&at.topic).or_insert_with(|| lags.reading(group, &at.topic)) {
+                    Reading::Sustained => continue,
+                    Reading::Unknown if committed.is_none() && end <= backlog.end && !was_empty => {}
+                    Reading::Unknown | Reading::FromStart => backlog.since_ms = backlog.since_ms.or(Some(now_ms)),
                 }
                 backlogs.insert(at.clone(), backlog);
             }

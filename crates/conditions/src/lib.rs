@@ -4,10 +4,11 @@
 //! The component that knows of a problem reports a [`Condition`] to its node's [`NodeConditions`]. `raftsman health`
 //! collects those of all nodes, adds what only an outside view shows, and [`diagnose`]s the causes.
 //!
-//! Reading order: `kind`, `table`, `condition`, `node`, `diagnosis`.
+//! Reading order: `kind`, `table`, `condition`, `node`, `failures`, `diagnosis`.
 
 mod condition;
 mod diagnosis;
+mod failures;
 pub mod integrity;
 mod kind;
 mod node;
@@ -16,6 +17,7 @@ mod wire;
 
 pub use condition::Condition;
 pub use diagnosis::{Finding, Remedy, diagnose};
+pub use failures::{Failures, Operation, Subject, of_partitions};
 pub use kind::{Kind, Line, Severity};
 pub use node::NodeConditions;
 pub use wire::reported_by;

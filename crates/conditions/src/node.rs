@@ -1,19 +1,21 @@
 //! The conditions of one node.
 //!
 //! A component whose state shows the problem is *watched*: it is asked at each check, so its conditions end with their
-//! cause. A task that fails and retries has no such state, so it *raises* a condition, and clears it when it succeeds.
+//! cause. A task that retries an [`Operation`] reports each failure and success. Anything else *raises* a condition.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use raftsman_env::sync::Mutex;
 use raftsman_env::task::spawn_blocking;
-use raftsman_env::time::{Instant, timeout_at};
+use raftsman_env::time::{Instant, timeout_at, uptime};
+use raftsman_types::MonotonicTime;
 
 use crate::table::CHECK_FAILED;
-use crate::{Condition, Kind};
+use crate::{Condition, Failures, Kind, Operation, Subject};
 
 /// The number of subjects for which one kind can be raised. Further ones are dropped.
 const MAX_SUBJECTS: usize = 1_000;
@@ -25,6 +27,7 @@ pub struct NodeConditions(Arc<Shared>);
 #[derive(Default)]
 struct Shared {
     raised: Mutex<BTreeMap<&'static str, BTreeMap<String, Raised>>>,
+    failures: Failures,
     sources: Mutex<Vec<Arc<Source>>>,
 }
 
@@ -48,6 +51,16 @@ struct Blocking {
 }
 
 impl NodeConditions {
+    /// Logs a failed attempt, unless its cause is known, and raises the operation's condition if the failures last.
+    pub fn failed(&self, operation: &'static Operation, subject: Subject, cause: &dyn Display) {
+        let now = MonotonicTime::from_start(uptime());
+        self.0.failures.failed(now..now, operation, subject, cause);
+    }
+
+    pub fn succeeded(&self, operation: &Operation, subject: &Subject) {
+        self.0.failures.succeeded(MonotonicTime::from_start(uptime()), operation, subject);
+    }
+
     /// Raises a condition until [`clear`](Self::clear). Raising it again for the same subject replaces its message.
     pub fn raise(&self, subject: &str, condition: Condition) {
         self.store(subject, condition, Duration::ZERO, None);
@@ -111,7 +124,8 @@ impl NodeConditions {
         let deadline = Instant::now() + timeout;
         let sources = self.0.sources.lock().clone();
         let watched = join_all(sources.into_iter().map(|source| source.ask(node, deadline))).await;
-        let all = self.raised(Instant::now()).into_iter().chain(watched.into_iter().flatten());
+        let failing = self.0.failures.conditions(node, MonotonicTime::from_start(uptime()), |_, _| true);
+        let all = self.raised(Instant::now()).into_iter().chain(failing).chain(watched.into_iter().flatten());
         all.map(|condition| if condition.node.is_some() { condition } else { condition.on_node(node) }).collect()
     }
 

@@ -8,6 +8,7 @@ use raftsman_net::{ListenerSecurity, NetworkThreads, Security};
 use raftsman_types::{BrokerId, DirectoryId};
 
 use crate::decide::ClusterSettings;
+use crate::raft::Reclaim;
 
 #[derive(Debug, Clone)]
 pub struct ControllerConfig {
@@ -26,6 +27,8 @@ pub struct ControllerConfig {
     pub advertised_port: u16,
     /// The directory of the metadata log, `<metadata.log.dir>/__cluster_metadata-0`. It holds no other data.
     pub metadata_dir: PathBuf,
+    /// `None` if deleted metadata is not written again.
+    pub reclaim: Option<Reclaim>,
     /// `cluster.id` from `meta.properties`, if it is set.
     pub cluster_id: Option<String>,
     /// `directory.id` of `meta.properties`.
@@ -62,7 +65,7 @@ impl ControllerConfig {
 
     /// Whether the configuration implies that other controllers exist. A single bootstrap server is not enough
     /// evidence, because it may be this controller under another host name.
-    pub(crate) fn names_other_controllers(&self) -> bool {
+    pub fn names_other_controllers(&self) -> bool {
         self.voters.iter().any(|voter| voter.node_id != self.node_id) || self.bootstrap_servers.len() > 1
     }
 

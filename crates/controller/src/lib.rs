@@ -46,7 +46,7 @@ pub use controller::{Controller, ControllerHandle};
 pub use health::ControllerHealth;
 pub use metrics::{ClusterMeasures, ControllerMeasures, ControllerMetrics};
 pub use raft::{
-    Inspection, LastState, METADATA_DIRECTORIES, MemoryStore, QuorumNode, RaftMeasures, RunningController,
-    StoppedController,
+    Inspection, LastState, METADATA_DIRECTORIES, MemoryStore, QuorumNode, RaftMeasures, Reclaim, Restoration,
+    RunningController, StoppedController,
 };
 pub use start_error::StartError;

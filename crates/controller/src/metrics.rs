@@ -8,7 +8,7 @@ use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
 use crate::health::ControllerHealth;
-use crate::raft::{Quorum, RaftMeasures};
+use crate::raft::{Quorum, RaftMeasures, Restoration};
 use crate::readiness::Recovery;
 use crate::service::SurveyFailure;
 
@@ -103,6 +103,10 @@ impl ControllerMetrics {
     /// The error of the last attempt to write a metadata snapshot, while it is being retried.
     pub fn snapshot_failure(&self) -> Option<String> {
         self.quorum.upgrade()?.node.snapshot_failure()
+    }
+
+    pub fn last_restoration(&self) -> Option<Restoration> {
+        self.quorum.upgrade()?.node.last_restoration()
     }
 
     /// Collects the current metrics. Returns `None` if the controller has stopped.

@@ -10,6 +10,7 @@ use pin_project_lite::pin_project;
 use tokio::task::coop::{has_budget_remaining, unconstrained};
 
 use crate::platform::time_since_boot;
+use crate::process::PerProcess;
 use crate::simulation::{self, TimerId};
 
 /// Replaces a timer's duration if adding that duration to the current time would overflow.
@@ -19,6 +20,12 @@ const NEVER: Duration = Duration::from_secs(30 * 365 * 86_400);
 #[inline]
 pub fn system_time() -> SystemTime {
     simulation::current().map_or_else(SystemTime::now, |simulation| simulation.system_time())
+}
+
+/// The time since this process first asked for it.
+pub fn uptime() -> Duration {
+    static START: PerProcess<Instant> = PerProcess::new(Instant::now);
+    START.elapsed()
 }
 
 /// A reading of the boot clock. It is monotonic, and keeps running while the machine sleeps.

@@ -16,7 +16,7 @@ use super::Checked;
 use super::quorum::Quorum;
 use super::reachability::is_reachable;
 
-pub const CLIENT_ID: &str = "raftsman-health";
+pub const CLIENT_ID: &str = raftsman_net::HEALTH_CLIENT_ID;
 
 #[derive(Debug, Default)]
 pub struct Nodes {

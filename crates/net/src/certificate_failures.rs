@@ -1,13 +1,10 @@
 //! Remembers the addresses whose TLS handshakes keep failing because of a certificate, for health checks.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
 use raftsman_env::sync::Mutex;
-use raftsman_env::time::Instant;
-
-use crate::streak::Streak;
+use raftsman_types::{MonotonicTime, Recurrence, Streaks};
 
 /// Further addresses are not tracked.
 const MAX_ADDRESSES: usize = 64;
@@ -29,32 +26,35 @@ pub struct CertificateFailure {
 }
 
 /// The recent failures of one listener.
-#[derive(Debug, Default)]
-pub struct CertificateFailures(Mutex<BTreeMap<IpAddr, (Streak, String)>>);
+#[derive(Debug)]
+pub struct CertificateFailures(Mutex<Streaks<IpAddr, String>>);
+
+impl Default for CertificateFailures {
+    fn default() -> CertificateFailures {
+        CertificateFailures(Mutex::new(Streaks::new(MAX_ADDRESSES)))
+    }
+}
 
 impl CertificateFailures {
-    pub(crate) fn record(&self, now: Instant, address: IpAddr, reason: &str) {
-        let (mut failures, address) = (self.0.lock(), address.to_canonical());
-        failures.retain(|_, (streak, _)| !streak.has_ended(now));
-        if failures.len() < MAX_ADDRESSES || failures.contains_key(&address) {
-            let (streak, latest) = failures.entry(address).or_insert((Streak::new(now), String::new()));
-            streak.record(now);
-            *latest = reason.chars().filter(|c| !c.is_control()).take(MAX_REASON_CHARS).collect();
-        }
+    pub(crate) fn record(&self, now: MonotonicTime, address: IpAddr, reason: &str) {
+        let reason = reason.chars().filter(|c| !c.is_control()).take(MAX_REASON_CHARS).collect();
+        self.0.lock().record(now, Recurrence::RETRIES, address.to_canonical(), reason);
     }
 
     /// Sorted by address.
-    pub fn lasting(&self, now: Instant) -> Vec<CertificateFailure> {
+    pub fn lasting(&self, now: MonotonicTime) -> Vec<CertificateFailure> {
         let failures = self.0.lock();
-        let lasting = failures.iter().filter_map(|(address, (streak, reason))| {
-            Some(CertificateFailure { address: *address, age: streak.lasting(now)?, reason: reason.clone() })
+        let lasting = failures.lasting(now).map(|(address, streak)| CertificateFailure {
+            address: *address,
+            age: now.since(streak.since),
+            reason: streak.latest.clone(),
         });
         lasting.collect()
     }
 
     #[cfg(test)]
     pub(crate) fn latest_reason(&self) -> Option<String> {
-        self.0.lock().values().next().map(|(_, reason)| reason.clone())
+        self.0.lock().current(MonotonicTime::default()).next().map(|(_, streak)| streak.latest.clone())
     }
 }
 
@@ -64,8 +64,8 @@ mod tests {
 
     #[test]
     fn only_recurring_failures_last_and_their_memory_is_bounded() {
-        let (failures, start) = (CertificateFailures::default(), Instant::now());
-        let at = |seconds| start + Duration::from_secs(seconds);
+        let failures = CertificateFailures::default();
+        let at = |seconds: u64| MonotonicTime::from_millis(1000 * seconds);
         for (now, expected) in [(0, 0), (10, 0), (20, MAX_ADDRESSES), (60, 0)] {
             (0..=255).for_each(|last| failures.record(at(now), [192, 0, 2, last].into(), &"x\n".repeat(999)));
             assert_eq!(failures.lasting(at(now)).len(), expected, "{now}");

@@ -1,12 +1,10 @@
 use std::time::Duration;
 
-use raftsman_env::process::PerProcess;
-use raftsman_env::time::{Instant, system_time};
+use raftsman_env::time::{system_time, uptime};
 use raftsman_types::{MonotonicTime, WallTime};
 
-pub(crate) fn monotonic_time() -> MonotonicTime {
-    static START: PerProcess<Instant> = PerProcess::new(Instant::now);
-    MonotonicTime::from_start(START.elapsed())
+pub fn monotonic_time() -> MonotonicTime {
+    MonotonicTime::from_start(uptime())
 }
 
 pub(crate) fn wall_time() -> WallTime {

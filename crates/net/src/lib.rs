@@ -36,7 +36,6 @@ mod redaction;
 mod response_budget;
 mod root_cause;
 mod sasl;
-mod streak;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -44,13 +43,15 @@ mod threads;
 pub mod tick;
 
 pub use certificate_failures::{CertificateFailure, CertificateFailures};
+pub use clock::monotonic_time;
 pub use close::CloseReason;
 pub use config::{LimitsOfListener, MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
-pub use connection::BROKER_CLIENT_PREFIX;
 pub use connection::grpc::GrpcService;
-pub use dial::{HttpClient, HttpError, HttpLimits, Method};
-pub use dial::{OidcError, OidcProvider, Provider, ProviderTimeouts, TokenSource, TokenSupplier, secure_url};
-pub use dial::{SaslCredentials, Security, connect, connector, endpoint, join_host_port, resolve};
+pub use connection::{BROKER_CLIENT_PREFIX, HEALTH_CLIENT_ID};
+pub use dial::{
+    HttpClient, HttpError, HttpLimits, Method, OidcError, OidcProvider, Provider, ProviderTimeouts, SaslCredentials,
+    Security, TokenSource, TokenSupplier, connect, connector, endpoint, join_host_port, resolve, secure_url,
+};
 pub use dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply, ResponseFuture};
 pub use exchange::{Exchange, ExchangeError, ExpectedNode, PipelinedExchange, ServedVersions, versions_request};
 pub use limits::controller::ControllerLimiter;
@@ -66,8 +67,8 @@ pub use raftsman_tls::{ClientAuth, ClientTls, ServerTls, Side as TlsSide, TlsSet
 pub use redaction::Redaction;
 pub use response_budget::{Reservation, ResponseBudget};
 pub use root_cause::root_cause;
-pub use sasl::{Attempt, AuthenticationLog, SaslServer, SaslSettings, TokenRejection};
-pub use sasl::{KeyFailure, KeySource, KeysAtStartup};
-pub use streak::Streak;
+pub use sasl::{
+    Attempt, AuthenticationLog, KeyFailure, KeySource, KeysAtStartup, SaslServer, SaslSettings, TokenRejection,
+};
 pub use stream::Stream;
 pub use threads::NetworkThreads;

@@ -13,6 +13,7 @@ mod header;
 mod message;
 pub mod messages;
 mod reader;
+pub mod readers;
 mod records;
 pub mod redrive;
 mod str;

@@ -10,8 +10,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_types::{BrokerId, MonotonicTime, TopicIdPartition, listed_of, plural};
 use tracing::Level;
 
-use crate::LastingCauses;
-use crate::troubles::Trouble;
+use crate::conditions::events::Event;
 
 /// An incident's aggregated line is logged once the incident has not recurred for this long.
 const QUIET: Duration = Duration::from_millis(500);
@@ -31,7 +30,6 @@ pub(crate) enum Incident {
         too_few: bool,
     },
     JoinedIsr(BrokerId),
-    IsrChangeUnconfirmed(String),
     Truncated {
         leader: BrokerId,
         /// Whether records below the high watermark were dropped.
@@ -41,10 +39,7 @@ pub(crate) enum Incident {
         leader: BrokerId,
     },
     RestartedAtRemoteEnd,
-    RemoteChangeUnconfirmed(String),
     RemoteGap,
-    RemoteReadFailed,
-    CopyFailed,
     ProducersWait,
     NoBucket,
     LeaderEpochBehindLog,
@@ -73,24 +68,12 @@ impl Incident {
         }
     }
 
-    /// Returns the `Trouble` to record for this incident, if the incident causes a temporary health warning.
-    pub fn trouble(&self) -> Option<Trouble> {
+    /// The event to record, if the incident causes a temporary health warning.
+    pub fn event(&self) -> Option<Event> {
         match self {
-            Incident::Truncated { committed: true, .. } => Some(Trouble::RecordsDropped),
-            Incident::RemoteGap => Some(Trouble::RemoteGap),
-            Incident::Lost => Some(Trouble::ReplicaLost),
-            _ => None,
-        }
-    }
-
-    /// If this incident is the failure of a retried operation, returns the key by which `LastingCauses` recognizes a
-    /// repetition of the failure.
-    fn lasting_cause(&self, partitions: usize) -> Option<String> {
-        match self {
-            Incident::IsrChangeUnconfirmed(_) | Incident::RemoteChangeUnconfirmed(_) => Some(format!("{self:?}")),
-            // Include the number of partitions in the key, so that one unreadable object does not suppress the log line
-            // about an outage of the whole object storage.
-            Incident::CopyFailed | Incident::RemoteReadFailed => Some(format!("{self:?} {partitions}")),
+            Incident::Truncated { committed: true, .. } => Some(Event::RecordsDropped),
+            Incident::RemoteGap => Some(Event::RemoteGap),
+            Incident::Lost => Some(Event::ReplicaLost),
             _ => None,
         }
     }
@@ -103,9 +86,6 @@ impl Incident {
             }
             Incident::JoinedIsr(broker) => {
                 format!("broker {broker} joined the in-sync replicas of {partitions}: it has caught up")
-            }
-            Incident::IsrChangeUnconfirmed(why) => {
-                format!("cannot change the in-sync replicas of {partitions} yet, trying again: {why}")
             }
             Incident::Truncated { leader, committed: true } => format!(
                 "dropped committed records of {partitions} to follow broker {leader}: those that it lacks, as after an \
@@ -122,16 +102,9 @@ impl Incident {
                 "emptied the local logs of {partitions} to lead them: object storage has committed records that they \
                  lack, as after an unclean election"
             ),
-            Incident::RemoteChangeUnconfirmed(why) => {
-                format!("cannot record the remote log of {partitions} yet, trying again: {why}")
-            }
             Incident::RemoteGap => {
                 format!("neither object storage nor the disk has some records of {partitions}: consumers skip them")
             }
-            Incident::RemoteReadFailed => {
-                format!("consumers have to wait: cannot read from object storage for {partitions}")
-            }
-            Incident::CopyFailed => format!("cannot update object storage, trying again later, for {partitions}"),
             Incident::ProducersWait => format!("a segment of {partitions} is corrupt: {PRODUCERS_WAIT}"),
             Incident::NoBucket => format!(
                 "this broker has no object storage, so it neither reads nor expires the older records of \
@@ -217,7 +190,6 @@ struct LostConnection {
 pub(crate) struct Incidents {
     tallies: Mutex<BTreeMap<Incident, IncidentCount>>,
     connections: Mutex<BTreeMap<BrokerId, LostConnection>>,
-    causes: Mutex<LastingCauses>,
 }
 
 impl Incidents {
@@ -241,9 +213,6 @@ impl Incidents {
     /// Removes the incidents that are due to be logged, and returns one log line for each, oldest incident first.
     pub fn take_due(&self, now: MonotonicTime) -> Vec<(Level, String)> {
         let mut due: Vec<_> = self.tallies.lock().extract_if(.., |_, tally| tally.due() <= now).collect();
-        due.retain(|(incident, tally)| {
-            incident.lasting_cause(tally.count).is_none_or(|cause| self.causes.lock().is_new(now, cause))
-        });
         due.sort_by_key(|(_, tally)| tally.first);
         due.iter().map(|(incident, tally)| (incident.level(), incident.line(&tally.partitions()))).collect()
     }

@@ -16,7 +16,7 @@
 //!   They reach replicas only through traits, which `partition` implements.
 //! - Types and state without replicas: `requests` (requests, responses and waiting), `contact`
 //!   (whether a controller responds), `disk`, `incidents` (log lines for operators), `throttle`,
-//!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `troubles`, `wakes`.
+//!   the state of `integrity`, `settings`, `metrics`, `metered_bucket`, `wakes`.
 //!
 //! All modules are synchronous, except for `background::drivers`, `streams`, repairs and the object storage
 //! operations.
@@ -47,7 +47,6 @@ mod description;
 mod disk;
 mod incidents;
 mod integrity;
-mod lasting_causes;
 mod manager;
 mod metered_bucket;
 mod metrics;
@@ -63,7 +62,6 @@ mod subscriptions;
 #[cfg(test)]
 mod tests;
 mod throttle;
-mod troubles;
 mod wakes;
 
 pub use bookkeeping::absent::MissingReplicas;
@@ -80,7 +78,6 @@ pub use integrity::findings::{Corruption, QuarantineEntry, RepairStatus};
 pub use integrity::repair::SkipOutcome;
 pub use integrity::scrub::keys::{HashedRecord, KeyScan};
 pub use integrity::scrub::verifying::{DirectoryScrub, ScrubStatus, Verified, VerifyProblem, VerifyStep};
-pub use lasting_causes::LastingCauses;
 pub use manager::ReplicaManager;
 pub use manager::data_waiter::{DataWaiter, DataWaker};
 pub use manager::leadership::ProofOfLeadership;

@@ -17,6 +17,7 @@ use crate::bookkeeping::leaderless::LeaderlessLogs;
 use crate::bookkeeping::partitions::Partitions;
 use crate::bookkeeping::pending::PendingReplicas;
 use crate::bookkeeping::publishing::PublishState;
+use crate::conditions::events::Event;
 use crate::disk::log_memory::LogMemory;
 use crate::integrity::io::RepairIo;
 use crate::moves::Moves;
@@ -25,7 +26,6 @@ use crate::partition::Partition;
 use crate::partition::core::{Core, Directory, FetchStream};
 use crate::partition::serving::Certainty;
 use crate::subscriptions::spread::{stream_count, stream_of};
-use crate::troubles::Trouble;
 
 /// The parts of the replica manager. A function that needs only a few parts takes those as parameters, instead of the
 /// whole struct.
@@ -120,7 +120,7 @@ impl Replicas {
     }
 
     pub fn begin_move(&self, replica: Arc<Partition>, copy: Arc<Partition>, to: usize) {
-        self.core.troubles.clear(Trouble::MoveFailed, Some(replica.at));
+        self.core.events.clear(Event::MoveFailed, replica.at);
         self.moves.begin(DirectoryMove::new(replica, copy, to), self.core.now());
         if let Err(error) = self.drivers.start_movers(self) {
             tracing::error!("a replica does not move to another log directory yet: cannot start a thread: {error}");

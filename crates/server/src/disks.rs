@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::{BrokerHandle, MIN_HUNG_TIME};
-use raftsman_conditions::table::{DISK_HUNG, METADATA_DISK_FULL, SNAPSHOTS_FAILING};
+use raftsman_conditions::table::{DISK_HUNG, METADATA_DELETED, METADATA_DISK_FULL, SNAPSHOTS_FAILING};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::ServerConfig;
-use raftsman_controller::{ControllerHandle, ControllerMetrics};
+use raftsman_controller::{ControllerHandle, ControllerMetrics, Restoration};
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, sleep};
 use raftsman_log::fs::RealFs;
@@ -19,6 +19,8 @@ const TICK: Duration = Duration::from_secs(2);
 const MAX_TICK_GAP: Duration = Duration::from_secs(6);
 /// The metadata disk is nearly full below this much free space, or below a twentieth of a small volume.
 const MIN_METADATA_FREE_BYTES: u64 = 128 << 20;
+/// How long a deletion of the metadata is reported, so that an hourly check sees it.
+const DELETION_SHOWN: Duration = Duration::from_hours(1);
 
 /// Measures how long this process has run without a pause. After a pause, any operation looks as if it had hung.
 #[derive(Debug, Clone, Copy)]
@@ -83,12 +85,25 @@ impl MetadataDisk {
         });
         let failure = self.controller.snapshot_failure();
         let failing = failure.map(|why| Condition::new(&SNAPSHOTS_FAILING, format!("{name} takes no snapshot: {why}")));
-        hung.into_iter().chain(failing).collect()
+        hung.into_iter().chain(failing).chain(self.check_deletion()).collect()
+    }
+
+    fn check_deletion(&self) -> Option<Condition> {
+        let deleted = format!("the metadata in {} of node {} was deleted", self.path.display(), self.node);
+        let message = match self.controller.last_restoration()? {
+            Restoration::Failing(why) => format!("{deleted}, and cannot be written again. Do not stop the node: {why}"),
+            Restoration::Done(at) if at.elapsed() < DELETION_SHOWN => format!("{deleted}, and has been written again"),
+            Restoration::Done(_) => return None,
+        };
+        Some(Condition::new(&METADATA_DELETED, message))
     }
 
     fn check_space(&self) -> Option<Condition> {
         let name = disk_name(&self.path, self.node);
         match RealFs::new().unless_simulated().space(&self.path) {
+            Ok(space) if space.lacks_inodes => {
+                Some(Condition::new(&METADATA_DISK_FULL, format!("{name} has almost no free inodes")))
+            }
             Ok(space) => is_nearly_full(space.total, space.free).then(|| {
                 let message = format!("{name} has only {} left, and the node stops when it is full", size(space.free));
                 Condition::new(&METADATA_DISK_FULL, message)

@@ -29,6 +29,7 @@ mod node_security;
 mod node_security_tests;
 mod panics;
 mod platform;
+mod reclaim;
 mod reform;
 mod remote;
 mod rest;

@@ -167,7 +167,8 @@ fn start_controller(
     let is_secondary = |socket: &mut BoundListener| config.listeners.controllers().any(|it| *it.name == *socket.name);
     let secondary =
         sockets.extract_if(.., is_secondary).filter(|it| security.listeners.contains_key(&*it.name)).collect();
-    let controller = controller_config(config, security, directories)?;
+    let mut controller = controller_config(config, security, directories)?;
+    controller.reclaim = Some(crate::reclaim::of(config, &controller, directories.cluster_id()));
     let clients = kafka_clients::start(
         config,
         security,

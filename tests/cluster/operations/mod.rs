@@ -15,6 +15,7 @@
 
 mod changes;
 mod comparing;
+mod deleted_metadata;
 mod growth;
 mod health;
 mod leftovers;

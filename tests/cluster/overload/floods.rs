@@ -33,10 +33,10 @@ const MAX_ATTEMPTS: usize = 600;
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// How many responses had each error code.
-type Outcomes = BTreeMap<i16, usize>;
+pub type Outcomes = BTreeMap<i16, usize>;
 
 /// Sends the numbered requests, pipelined on several connections. Retries errors that are not a budget's rejection.
-fn send<R: Request>(
+pub fn send<R: Request>(
     broker: &Broker,
     version: i16,
     numbers: Range<usize>,

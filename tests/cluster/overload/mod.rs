@@ -2,6 +2,7 @@
 
 mod application;
 mod floods;
+mod unread;
 
 use std::time::{Duration, Instant};
 

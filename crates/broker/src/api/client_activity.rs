@@ -8,7 +8,7 @@ use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{ErrorCode, MonotonicTime, Principal, TopicId};
 
 use super::Context;
-use crate::clients::{Direction, Failure, Identity, Subject, Work, is_routine};
+use crate::clients::{Failure, Identity, Subject, Work, is_routine};
 
 impl<S> Context<S> {
     /// Records an authorization result in the connection's activity. A denial is recorded as a failure. A granted
@@ -87,10 +87,10 @@ impl<S> Context<S> {
 }
 
 impl Context {
-    /// Counts the bytes of records that were sent, by topic.
-    pub(super) fn note_reads(&self, topics: impl Iterator<Item = (TopicId, usize)>) {
+    /// Counts the bytes that were sent of each partition, and whether they begin at the start of its log.
+    pub(super) fn note_reads(&self, partitions: impl Iterator<Item = (TopicId, usize, bool)>) {
         let (now, mut activity) = (self.state.clients.now(), self.connection.activity.0.lock());
-        topics.for_each(|(topic, bytes)| activity.on_records(topic, Direction::Read, bytes, now));
+        partitions.for_each(|(topic, bytes, is_at_start)| activity.on_fetch(topic, bytes, is_at_start, now));
     }
 
     /// Records a rejected write in the connection's activity, and logs it. Authorization errors are skipped, because

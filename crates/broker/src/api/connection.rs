@@ -15,9 +15,8 @@ use raftsman_types::{Caller, ErrorCode};
 
 use super::connection_state::ConnectionState;
 use super::registry::{APIS, Api, Call, reject_version};
-use super::response_memory;
 use super::steering::FailureWatch;
-use super::{BrokerState, CloseReason, Context, console_user, startup_gate};
+use super::{BrokerState, CloseReason, Context, console_user, response_memory, startup_gate};
 use crate::clients::{Failure, Identity, Registration, Subject};
 use crate::peers::is_of_broker;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
@@ -137,8 +136,8 @@ impl ClientConnection {
         self.failures.on_request(library, api.key);
         // A leader that has lost its partition fails the waiting Produce and Fetch requests itself.
         let mut response = match !matches!(api.key, ApiKey::Produce | ApiKey::Fetch) && library.may_be_redirected {
-            true => context.clone().unless_abandoned(response_memory::serve(api, context, call)),
-            false => response_memory::serve(api, context, call),
+            true => context.clone().unless_abandoned(response_memory::serve(api, context, call, &self.state.responses)),
+            false => response_memory::serve(api, context, call, &self.state.responses),
         };
         if matches!(api.key, ApiKey::Metadata | ApiKey::FindCoordinator) {
             let shared = self.shared.clone();

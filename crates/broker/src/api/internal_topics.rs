@@ -7,8 +7,8 @@ use raftsman_conditions::Condition;
 use raftsman_conditions::table::INTERNAL_TOPIC_MISSING;
 use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{MetadataImage, features};
-use raftsman_net::Streak;
 use raftsman_settings::{Setting, node};
+use raftsman_types::Recurrence;
 use tokio::sync::Mutex;
 
 use crate::api::Context;
@@ -119,7 +119,7 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
                 condition = condition.with_remedy("Find `auto-creat` in the broker's log, which has the cause");
             }
             // The condition ends when clients stop asking, or when another broker has created the topic.
-            return ctx.state.config.conditions.raise_for(Streak::MAX_GAP, name, condition);
+            return ctx.state.config.conditions.raise_for(Recurrence::RETRIES.max_gap, name, condition);
         }
         // The backoff ends early if the topic appears, because another broker may create it.
         let _ = timeout(RETRY, images.wait_for(exists)).await;

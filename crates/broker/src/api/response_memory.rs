@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use raftsman_net::ResponseFuture;
+use raftsman_net::{ResponseBudget, ResponseFuture};
 use raftsman_protocol::ApiKey;
 use raftsman_types::Principal;
 
@@ -15,12 +15,17 @@ const SMALL_RESPONSE_BYTES: usize = 64 << 10;
 
 /// Serves a request. The size of a response is known only once it is built, so one that does not fit into the budget
 /// is dropped, and built again when its memory is reserved.
-pub(super) fn serve(api: &'static Api, context: Arc<Context>, call: Call) -> ResponseFuture {
+pub(super) fn serve<S: Send + Sync + 'static>(
+    api: &'static Api<S>,
+    context: Arc<Context<S>>,
+    call: Call,
+    budget: &Arc<ResponseBudget>,
+) -> ResponseFuture {
     if !only_describes(api.key) || context.caller.principal == Principal::Node {
         return (api.begin)(context, call);
     }
+    let mut memory = budget.reservation();
     Box::pin(async move {
-        let mut memory = context.state.responses.reservation();
         loop {
             let mut reply = (api.begin)(context.clone(), call.clone()).await?;
             let bytes = reply.frame.as_ref().map_or(0, |frame| frame.len());

@@ -13,6 +13,7 @@ use raftsman_metadata::{
 };
 use raftsman_net::NetworkThreads;
 use raftsman_net::listener::{Acceptor, serve_broker};
+use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager, StreamTimeouts};
 use raftsman_types::{BrokerEpoch, IncarnationId, Uuid};
 use tokio::sync::watch;
 use tonic::service::Routes;
@@ -21,8 +22,7 @@ use tower::util::BoxCloneSyncService;
 use super::handle::BrokerHandle;
 use super::parts::Parts;
 use super::{BoundListener, StartError};
-use crate::api::Registry;
-use crate::api::{BrokerState, FetchSessions, link_service, own_topic_creator, topic_creator};
+use crate::api::{BrokerState, FetchSessions, Registry, link_service, own_topic_creator, topic_creator};
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
     Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
@@ -37,7 +37,6 @@ use crate::schemas::SchemaService;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::steering::probes;
 use crate::telemetry::ClientMetrics;
-use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas, ReplicaConfig, ReplicaManager, StreamTimeouts};
 
 /// The maximum number of threads for replication streams, group loading and timers. The broker starts one thread for
 /// every two processors, up to this limit, or more if `num.replica.fetchers` is higher. The limit is low because the
@@ -84,12 +83,12 @@ pub(super) fn start(
     let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
     let coordinator =
         CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), share_states.clone(), tokio.clone());
-    let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
+    let producer_ids = Arc::new(ProducerIds::new(controller.clone(), config.conditions.clone()));
     let groups = coordinator.clone();
     let ids = producer_ids.source();
     let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
-    let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
+    let share = ShareService::new(&config, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
     share.guard_jobs(config.node_id, config.raw.clone());
     let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
     let create_topic = own_topic_creator(&controller);
@@ -333,6 +332,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),
         cache: state.metadata.clone(),
+        conditions: state.config.conditions.clone(),
         registration: registration(state),
         observer: Arc::new(Replicas(state.clone())),
         heartbeat_interval: Duration::from_millis(state.config.heartbeat_interval_ms.max(1)),

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftsman_metadata::ResourceType;
 use raftsman_protocol::ApiKey;
@@ -58,6 +59,12 @@ pub(crate) struct TopicUse {
     pub direction: Direction,
     pub bytes: Meter,
     pub last_used: MonotonicTime,
+    /// Whether a partition's first record has been read. In a sum, by every connection.
+    pub is_from_start: bool,
+    /// When records were first read, or last read from the start of a partition.
+    reading_since: Option<MonotonicTime>,
+    /// From `reading_since` to the last records.
+    pub reading_time: Duration,
 }
 
 #[derive(Debug, Clone)]
@@ -148,10 +155,37 @@ impl Activity {
     }
 
     pub(crate) fn on_records(&mut self, id: TopicId, direction: Direction, bytes: usize, now: MonotonicTime) {
+        self.count_records(id, direction, bytes, now);
+    }
+
+    /// Counts the response for one partition.
+    pub(crate) fn on_fetch(&mut self, id: TopicId, bytes: usize, is_at_start: bool, now: MonotonicTime) {
+        let Some(topic) = self.count_records(id, Direction::Read, bytes, now).filter(|_| bytes > 0) else { return };
+        topic.is_from_start |= is_at_start;
+        let since = topic.reading_since.filter(|_| !is_at_start).unwrap_or(now);
+        (topic.reading_since, topic.reading_time) = (Some(since), now.since(since));
+    }
+
+    fn count_records(
+        &mut self,
+        id: TopicId,
+        direction: Direction,
+        bytes: usize,
+        now: MonotonicTime,
+    ) -> Option<&mut TopicUse> {
         let mut meter = Meter::default();
         meter.count(bytes as u64, now);
         if direction == Direction::Write { &mut self.written } else { &mut self.read }.add(meter);
-        self.add_topic(TopicUse { id, direction, bytes: meter, last_used: now });
+        let new = TopicUse {
+            id,
+            direction,
+            bytes: meter,
+            last_used: now,
+            is_from_start: false,
+            reading_since: None,
+            reading_time: Duration::ZERO,
+        };
+        self.add_topic(new)
     }
 
     pub(crate) fn on_group(&mut self, group: &str) {
@@ -190,7 +224,12 @@ impl Activity {
         self.oldest_fetch_version = lowest(self.oldest_fetch_version, other.oldest_fetch_version);
         self.lowest_acks = lowest(self.lowest_acks, other.lowest_acks);
         self.has_untracked_topics |= other.has_untracked_topics;
-        other.topics.iter().for_each(|topic| self.add_topic(*topic));
+        for topic in &other.topics {
+            if let Some(sum) = self.add_topic(*topic) {
+                sum.is_from_start &= topic.is_from_start;
+                sum.reading_time = sum.reading_time.max(topic.reading_time);
+            }
+        }
         other.groups.iter().for_each(|group| self.on_group(group));
         other.failures.iter().for_each(|failure| self.on_failure(failure.clone()));
     }
@@ -213,21 +252,24 @@ impl Activity {
         self.permit.is_some()
     }
 
-    fn add_topic(&mut self, new: TopicUse) {
-        if let Some(known) = self.topics.iter_mut().find(|it| (it.id, it.direction) == (new.id, new.direction)) {
+    /// Returns the topic's entry.
+    fn add_topic(&mut self, new: TopicUse) -> Option<&mut TopicUse> {
+        if let Some(index) = self.topics.iter().position(|it| (it.id, it.direction) == (new.id, new.direction)) {
+            let known = &mut self.topics[index];
             known.bytes.add(new.bytes);
             known.last_used = known.last_used.max(new.last_used);
-        } else if self.may_add_topic() {
-            self.topics.reserve_exact(1);
-            self.topics.push(new);
-        } else {
-            self.has_untracked_topics = true;
-            // The new topic replaces the topic with the least traffic, even if the new topic has fewer bytes. Otherwise
-            // a topic that gets many small requests would never be tracked.
-            if let Some(quietest) = self.topics.iter_mut().min_by_key(|it| it.bytes.recent(new.last_used)) {
-                *quietest = new;
-            }
+            return Some(known);
         }
+        if self.may_add_topic() {
+            self.topics.reserve_exact(1);
+            return Some(self.topics.push_mut(new));
+        }
+        self.has_untracked_topics = true;
+        // The new topic replaces the topic with the least traffic, even if the new topic has fewer bytes. Otherwise a
+        // topic that gets many small requests would never be tracked.
+        let quietest = self.topics.iter_mut().min_by_key(|it| it.bytes.recent(new.last_used))?;
+        *quietest = new;
+        Some(quietest)
     }
 }
 

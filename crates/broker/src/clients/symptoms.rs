@@ -1,19 +1,17 @@
 //! Notices that requests keep failing, whatever the cause.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU8, AtomicU64};
 use std::time::Duration;
 
 use raftsman_env::sync::Mutex;
 use raftsman_protocol::ApiKey;
-use raftsman_types::MonotonicTime;
+use raftsman_types::{MonotonicTime, Recurrence, Streak, Streaks};
 
 use super::{Failure, Identity};
 
-/// How long a client's requests have to fail before that is reported.
-const MIN_DURATION: Duration = Duration::from_secs(30);
-/// A longer time without a failure ends a streak. It allows for an application that restarts after each error.
-const MAX_GAP: Duration = Duration::from_secs(20);
+/// Requests have to fail for 30 s. The gap allows for an application that restarts after each error.
+const FAILURES: Recurrence = Recurrence::of_seconds(21, 30);
 /// Further failing clients are not tracked.
 const MAX_STREAKS: usize = 256;
 
@@ -65,12 +63,16 @@ pub(crate) struct Symptom {
     pub is_alone: bool,
 }
 
-#[derive(Default)]
 pub(crate) struct Symptoms {
     /// The second of the last success of each [`Work`], plus one.
     succeeded: [AtomicU64; 4],
-    /// The time of the first failure, and the last failure.
-    streaks: Mutex<BTreeMap<(Work, Identity), (MonotonicTime, Failure)>>,
+    streaks: Mutex<Streaks<(Work, Identity), Failure>>,
+}
+
+impl Default for Symptoms {
+    fn default() -> Symptoms {
+        Symptoms { succeeded: Default::default(), streaks: Mutex::new(Streaks::new(MAX_STREAKS)) }
+    }
 }
 
 /// The kinds of work whose last request on a connection has not failed, as bits. Their successes take no lock.
@@ -86,30 +88,20 @@ impl Symptoms {
         }
         if connection.0.load(Relaxed) & 1 << work as u8 == 0 {
             connection.0.fetch_or(1 << work as u8, Relaxed);
-            self.streaks.lock().remove(&(work, client()));
+            self.streaks.lock().end(&(work, client()));
         }
     }
 
     pub fn on_failure(&self, work: Work, connection: &Working, client: Identity, failure: Failure) {
         connection.0.fetch_and(!(1 << work as u8), Relaxed);
-        let (mut streaks, now, key) = (self.streaks.lock(), failure.at, (work, client));
-        let earlier = streaks.remove(&key).filter(|(_, last)| now.since(last.at) <= MAX_GAP);
-        if streaks.len() >= MAX_STREAKS {
-            streaks.retain(|_, (_, last)| now.since(last.at) <= MAX_GAP);
-        }
-        if streaks.len() < MAX_STREAKS {
-            streaks.insert(key, (earlier.map_or(now, |(first, _)| first), failure));
-        }
+        self.streaks.lock().record(failure.at, FAILURES, (work, client), failure);
     }
 
     pub fn lasting(&self, now: MonotonicTime) -> Vec<Symptom> {
-        let streaks = self.streaks.lock();
-        let lasting = streaks
-            .iter()
-            .filter(|(_, (first, last))| last.at.since(*first) >= MIN_DURATION && now.since(last.at) <= MAX_GAP);
-        let symptom = |((work, client), (first, last)): (&(Work, Identity), &(MonotonicTime, Failure))| {
+        let symptom = |((work, client), Streak { since, latest: last, .. }): (&(Work, Identity), &Streak<Failure>)| {
             let is_long_ago = |second: &AtomicU64| {
-                last.at.since(MonotonicTime::from_millis(second.load(Relaxed).saturating_sub(1) * 1000)) >= MIN_DURATION
+                last.at.since(MonotonicTime::from_millis(second.load(Relaxed).saturating_sub(1) * 1000))
+                    >= FAILURES.min_length
             };
             let (affects_all, is_alone) =
                 (is_long_ago(&self.succeeded[*work as usize]), self.succeeded.iter().all(is_long_ago));
@@ -117,12 +109,12 @@ impl Symptoms {
                 work: *work,
                 client: client.clone(),
                 last: last.clone(),
-                age: now.since(*first),
+                age: now.since(*since),
                 affects_all,
                 is_alone,
             }
         };
-        lasting.map(symptom).collect()
+        self.streaks.lock().lasting(now).map(symptom).collect()
     }
 }
 

@@ -2,11 +2,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_conditions::{NodeConditions, Subject};
 use raftsman_env::task::{JoinError, spawn_blocking};
 use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_metadata::{BrokerCondition, BudgetForecast, CoordinatorMemory, Generations, LogReport, MetadataImage};
 use raftsman_net::overload::{extend, sleep_until};
 use raftsman_net::tick::next_tick;
+use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas};
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{BrokerHeartbeat, BrokerHeartbeatReply};
 use raftsman_rpc::{RepeatedPeers, generations_to_pb, id_bytes};
@@ -17,7 +19,7 @@ use tonic::Streaming;
 
 use super::controller::{AttemptError, Purpose, classify};
 use super::{BrokerStatus, ControllerClient, MetadataCache, Registration};
-use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas};
+use crate::conditions::operations::REGISTER;
 
 /// The maximum number of heartbeats without a response before a stream is considered stuck.
 const MAX_PENDING: usize = 64;
@@ -101,6 +103,7 @@ pub(crate) struct Session {
     pub(crate) client: ControllerClient,
     pub(crate) broker_status: Arc<BrokerStatus>,
     pub(crate) cache: MetadataCache,
+    pub(crate) conditions: NodeConditions,
     pub(crate) registration: Registration,
     pub(crate) observer: Arc<dyn SessionObserver>,
     pub(crate) heartbeat_interval: Duration,
@@ -129,6 +132,7 @@ impl Session {
             if let Err(failure) = self.register().await {
                 return self.broker_status.fail(failure);
             }
+            self.conditions.succeeded(&REGISTER, &Subject::Node);
             self.hold_session().await;
         }
     }
@@ -167,9 +171,7 @@ impl Session {
                     }
                 }
             };
-            if crate::retry_log::is_new(&format!("registering broker {}", self.broker_status.node_id), &trouble) {
-                tracing::warn!(broker = %self.broker_status.node_id, "not registered yet: {trouble}");
-            }
+            self.conditions.failed(&REGISTER, Subject::Node, &trouble);
             sleep(wait).await;
         }
     }

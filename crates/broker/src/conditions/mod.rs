@@ -1,7 +1,7 @@
 //! Connects the broker's components to the node's [conditions](raftsman_conditions).
 
 pub(crate) mod integrity;
-
+pub(crate) mod operations;
 pub(crate) mod queues;
 mod storage;
 mod symptoms;
@@ -13,7 +13,6 @@ use crate::api::BrokerState;
 /// Registers each component whose state shows what is wrong with it.
 pub(crate) fn watch(state: &Arc<BrokerState>) {
     let conditions = &state.config.conditions;
-    conditions.watch(state, crate::coordinator::failures::conditions);
     conditions.watch(state, |state| Vec::from_iter(state.quotas.condition(state.config.node_id)));
     conditions.watch(state, symptoms::conditions);
     storage::watch(state);

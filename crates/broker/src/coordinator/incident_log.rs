@@ -1,10 +1,8 @@
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use raftsman_coordinator::Incident;
-use raftsman_replica_manager::LastingCauses;
 use raftsman_types::{LogKey, LogLimiter, MonotonicTime};
 
 /// The rate limit window for log lines of one kind. Suppressed lines are summarized when the window ends.
@@ -23,23 +21,15 @@ pub(super) struct Line {
     pub name: String,
     pub is_warning: bool,
     pub text: String,
-    /// The error of an operation that is retried. It is logged once while it lasts, however many partitions it affects.
-    pub cause: Option<String>,
 }
 
 impl Line {
     pub fn info(kind: &'static str, text: String) -> Line {
-        Line { kind, name: String::new(), is_warning: false, text, cause: None }
+        Line { kind, name: String::new(), is_warning: false, text }
     }
 
     pub fn warning(kind: &'static str, text: String) -> Line {
         Line { is_warning: true, ..Line::info(kind, text) }
-    }
-
-    /// A warning that `what` has failed and will be retried.
-    pub fn retried(kind: &'static str, what: &str, cause: &dyn Display) -> Line {
-        let text = format!("{what}: {cause}; further failures with this cause are not logged");
-        Line { cause: Some(cause.to_string()), ..Line::warning(kind, text) }
     }
 
     pub fn log(&self) {
@@ -55,7 +45,7 @@ impl From<Incident> for Line {
     fn from(incident: Incident) -> Line {
         let name = incident.name().to_owned();
         let text = incident.to_string();
-        Line { kind: incident.kind(), name, is_warning: incident.is_warning(), text, cause: None }
+        Line { kind: incident.kind(), name, is_warning: incident.is_warning(), text }
     }
 }
 
@@ -63,7 +53,6 @@ impl From<Incident> for Line {
 #[derive(Debug, Default)]
 pub(super) struct IncidentLog {
     windows: BTreeMap<&'static str, Window>,
-    causes: LastingCauses,
 }
 
 #[derive(Debug)]
@@ -77,9 +66,6 @@ impl IncidentLog {
     /// Returns the lines to log now: any summaries that are due, then `line` if it is within the limits.
     pub fn admit(&mut self, now: MonotonicTime, line: Line) -> Vec<Line> {
         let mut lines = self.summaries(now);
-        if line.cause.as_ref().is_some_and(|cause| !self.causes.is_new(now, format!("{}: {cause}", line.kind))) {
-            return lines;
-        }
         let new = Window { limiter: LogLimiter::new(MAX_LINES, WINDOW), skipped: None };
         let window = self.windows.entry(line.kind).or_insert(new);
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&line.name);
@@ -113,17 +99,6 @@ impl IncidentLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_lasting_cause_is_logged_once() {
-        let mut log = IncidentLog::default();
-        let mut logged = |seconds: u64, cause: &str| {
-            let line = Line::retried("loads", &format!("partition {seconds}"), &cause);
-            log.admit(MonotonicTime::from_millis(seconds * 1_000), line).len()
-        };
-        assert_eq!((0..600).map(|seconds| logged(seconds, "no quorum")).sum::<usize>(), 1);
-        assert_eq!([logged(600, "disk full"), logged(660, "no quorum")], [1, 1]);
-    }
 
     #[test]
     fn thousands_are_summed_up_and_hide_no_other_group() {

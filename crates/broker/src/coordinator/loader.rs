@@ -9,13 +9,13 @@ use raftsman_coordinator::transactions::Transactions;
 use raftsman_env::task::spawn_blocking;
 use raftsman_env::time::{Instant, sleep};
 use raftsman_records::{BatchError, ControlRecordType, RecordBatch, split_batches};
+use raftsman_replica_manager::{AppendError, FetchError, PartitionState, ReplicaRole};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition};
 
 use super::CoordinatorLog;
-use super::incident_log::Line;
 use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
-use raftsman_replica_manager::{AppendError, FetchError, PartitionState, ReplicaRole};
+use crate::conditions::operations::LOAD_COORDINATOR;
 
 /// The size of each read while a partition is loaded (`offsets.load.buffer.size`).
 const READ_BYTES: usize = 5 << 20;
@@ -45,7 +45,6 @@ pub(super) enum LoadError {
 /// load succeeds or the shard is retired, for example because leadership moved.
 pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardDriver<M>>) {
     let started = Instant::now();
-    let partition = (M::TOPIC.into(), driver.at.partition);
     while !driver.is_retired() {
         match load(&runtime, driver.at, driver.leader_epoch).await {
             Ok(stored) => {
@@ -55,18 +54,12 @@ pub(super) async fn run<M: Machine>(runtime: Arc<Runtime<M>>, driver: Arc<ShardD
                 break;
             }
             Err(error) => {
-                runtime.failed_loads.record(Instant::now(), partition.clone(), error.to_string());
-                let what = format!("the coordinator of {}-{} is not loaded yet", M::TOPIC, driver.at.partition);
-                if started.elapsed() < COMMIT_WAIT {
-                    tracing::debug!("{what}: {error}");
-                } else {
-                    runtime.report(Line::retried("failed loads of a coordinator", &what, &error));
-                }
+                runtime.conditions.failed(&LOAD_COORDINATOR, driver.subject(), &error);
                 sleep(RETRY).await;
             }
         }
     }
-    runtime.failed_loads.forget(&partition);
+    runtime.conditions.succeeded(&LOAD_COORDINATOR, &driver.subject());
 }
 
 async fn load<M: Machine>(

@@ -4,15 +4,17 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, join, join_all, ready};
+use raftsman_conditions::{NodeConditions, Subject};
 use raftsman_coordinator::runtime::TransactionEnd;
 use raftsman_coordinator::transactions::Partition;
 use raftsman_env::runtime::Handle;
 use raftsman_env::time::Instant;
 use raftsman_replica_manager::{HeldWakes, ReplicaManager, TransactionMarker};
-use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition};
+use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition, TopicPartition};
 
-use super::failures::Failures;
 use super::{CoordinatorService, OFFSETS_TOPIC};
+use crate::conditions::operations::WRITE_MARKERS;
+use crate::config::BrokerConfig;
 use crate::peers::{Batches, Marker, Peers};
 
 /// The timeout for committing a marker on this broker. After a timeout, the transaction coordinator retries.
@@ -26,20 +28,27 @@ pub struct MarkerWriter {
     groups: CoordinatorService,
     peers: Peers,
     elsewhere: Arc<Batches<Marker>>,
-    pub(super) failures: Arc<Failures>,
+    conditions: NodeConditions,
 }
 
 impl MarkerWriter {
     /// Creates a writer whose requests to other brokers run on `tokio`.
     pub fn new(
-        own_id: BrokerId,
+        config: &BrokerConfig,
         replicas: ReplicaManager,
         groups: CoordinatorService,
         peers: Peers,
         tokio: Handle,
     ) -> MarkerWriter {
         let elsewhere = Batches::new(peers.clone(), tokio);
-        MarkerWriter { own_id, replicas, groups, elsewhere, peers, failures: Arc::default() }
+        MarkerWriter {
+            own_id: config.node_id,
+            replicas,
+            groups,
+            elsewhere,
+            peers,
+            conditions: config.conditions.clone(),
+        }
     }
 
     /// Sends the marker to the leaders of its partitions. Returns each partition's outcome once the
@@ -72,8 +81,20 @@ impl MarkerWriter {
             .map(|(leader, partitions)| self.elsewhere.ask(leader, Marker { partitions, ..marker.clone() }));
         let (here, elsewhere) = join(self.write_here(&led_here), join_all(elsewhere)).await;
         let outcomes = Vec::from_iter(here.into_iter().chain(elsewhere.into_iter().flatten()).chain(unled));
-        self.failures.record_markers(&outcomes);
+        outcomes.iter().for_each(|outcome| self.report(outcome));
         outcomes
+    }
+
+    fn report(&self, ((topic, partition), error): &(Partition, ErrorCode)) {
+        let subject = Subject::Partition(TopicPartition { topic: topic.as_str().into(), partition: *partition });
+        match error {
+            // The coordinator does not retry after these.
+            ErrorCode::None
+            | ErrorCode::UnknownTopicId
+            | ErrorCode::InvalidProducerEpoch
+            | ErrorCode::TransactionCoordinatorFenced => self.conditions.succeeded(&WRITE_MARKERS, &subject),
+            _ => self.conditions.failed(&WRITE_MARKERS, subject, error),
+        }
     }
 
     /// Writes the marker into partitions that this broker leads. All markers are appended before any commit is awaited,

@@ -14,10 +14,10 @@ use raftsman_env::time::sleep;
 use raftsman_metadata::StaticSettings;
 use raftsman_types::{ErrorCode, Offset};
 
-use super::incident_log::Line;
 use super::runtime::Runtime;
 use super::shard_driver::ShardDriver;
 use super::{RequestContext, SHARE_STATE_TOPIC};
+use crate::conditions::operations::PRUNE_SHARE_STATE;
 
 /// The pause between pruning rounds. One round writes new snapshots, and the next deletes the records that they
 /// replace. The pause lets the snapshots reach the disks first.
@@ -49,10 +49,8 @@ pub(super) async fn round(runtime: &Runtime<ShareState>, obsolete: Obsolete) -> 
     if !config.is_ok_and(|config| !config.cleanup_policy.compact) {
         return next;
     }
-    let report = |driver: &Driver, error: String| {
-        let what = format!("{SHARE_STATE_TOPIC}-{} is pruned later", driver.at.partition);
-        runtime.report(Line::retried("failed prunings of share state", &what, &error));
-    };
+    let report =
+        |driver: &Driver, error: String| runtime.conditions.failed(&PRUNE_SHARE_STATE, driver.subject(), &error);
     for (driver, offset) in obsolete.into_iter().filter(|(driver, _)| !driver.is_retired()) {
         if let Err(error) = runtime.log.delete_before(driver.at, offset) {
             report(&driver, error.to_string());

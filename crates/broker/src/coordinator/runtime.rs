@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use raftsman_conditions::NodeConditions;
 use raftsman_coordinator::runtime::{DeletedTopic, Machine, Now, partition_for};
 use raftsman_coordinator::{CoordinatorMetrics, GroupHistories, Incident};
 use raftsman_env::runtime::{Handle, boxed};
@@ -17,7 +18,6 @@ use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicId, T
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::batches::Limits;
-use super::failures::Failures;
 use super::incident_log::{IncidentLog, Line};
 use super::shard_driver::{ShardDriver, ShardReply};
 use super::timer::Timer;
@@ -52,7 +52,7 @@ pub(super) struct Runtime<M: Machine> {
     /// shard.
     pub shards_changed: Notify,
     pub loads: Semaphore,
-    pub failed_loads: Failures,
+    pub conditions: NodeConditions,
     pub metrics: CoordinatorMetrics,
     pub budgets: Arc<ClientBudgets>,
     message_max_bytes: usize,
@@ -75,6 +75,7 @@ pub(super) struct RuntimeConfig {
     /// `message.max.bytes` from `server.properties`. The topic's configuration may override it.
     pub message_max_bytes: usize,
     pub budgets: Arc<ClientBudgets>,
+    pub conditions: NodeConditions,
 }
 
 impl<M: Machine> Runtime<M> {
@@ -96,7 +97,7 @@ impl<M: Machine> Runtime<M> {
             stopped: Notify::new(),
             shards_changed: Notify::new(),
             loads: Semaphore::new((available_parallelism().unwrap_or(1) / 2).clamp(2, MAX_CONCURRENT_LOADS)),
-            failed_loads: Failures::default(),
+            conditions: config.conditions,
             message_max_bytes: config.message_max_bytes,
             limits: RwLock::new(Limits { batch: config.message_max_bytes, append: usize::MAX }),
             incidents: Mutex::default(),

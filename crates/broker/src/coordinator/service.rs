@@ -61,6 +61,7 @@ impl CoordinatorService {
             response_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
             message_max_bytes: config.message_max_bytes,
             budgets: config.budgets.clone(),
+            conditions: config.conditions.clone(),
         };
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {

@@ -3,6 +3,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftsman_conditions::Subject;
 use raftsman_coordinator::runtime::{
     Budget, DeletedTopic, Effect, Event, Machine, Now, Record, RequestId, Shard, Stored, TransactionEnd,
     TransactionalProducer, WriteId,
@@ -13,7 +14,8 @@ use raftsman_env::sync::{Mutex, MutexGuard};
 use raftsman_env::time::sleep;
 use raftsman_metadata::{MetadataImage, ShardBytes};
 use raftsman_net::panics::contain;
-use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicIdPartition};
+use raftsman_replica_manager::{AppendError, TransactionMarker};
+use raftsman_types::{ErrorCode, LeaderEpoch, MonotonicTime, Offset, ProducerId, TopicIdPartition, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::RequestContext;
@@ -21,7 +23,7 @@ use super::batches::{self, Unwritable};
 use super::incident_log::Line;
 use super::runtime::{Runtime, gone_topics};
 use super::verification::{Verification, Verifications};
-use raftsman_replica_manager::{AppendError, TransactionMarker};
+use crate::conditions::operations::{APPEND_COORDINATOR, COMMIT_COORDINATOR};
 
 /// The timeout of one wait for a write to be committed. The driver then waits again, if this broker is still the
 /// leader.
@@ -333,6 +335,10 @@ impl<M: Machine> ShardDriver<M> {
         last_offset.map_or(Written::Unknown, Written::All)
     }
 
+    pub fn subject(&self) -> Subject {
+        Subject::Partition(TopicPartition { topic: M::TOPIC.into(), partition: self.at.partition })
+    }
+
     fn report_rejection(&self, records: &[M::Record], error: &dyn Display) {
         let about = records.first().map(|record| format!(" about {:?}", record.subject())).unwrap_or_default();
         let text = format!("the coordinator could not write to {}-{}{about}: {error}", M::TOPIC, self.at.partition);
@@ -343,8 +349,7 @@ impl<M: Machine> ShardDriver<M> {
         if matches!(error, AppendError::Invalid { .. } | AppendError::InvalidProducerEpoch(_)) {
             self.report_rejection(records, error);
         } else {
-            let what = format!("the coordinator could not write to {}-{}", M::TOPIC, self.at.partition);
-            self.runtime.report(Line::retried("rejected writes of a coordinator", &what, error));
+            self.runtime.conditions.failed(&APPEND_COORDINATOR, self.subject(), error);
         }
         match error {
             _ if is_partial => Written::Unknown,
@@ -432,9 +437,7 @@ impl<M: Machine> ShardDriver<M> {
                 return Some(COMMIT_RETRY);
             }
             Err(error) => {
-                let what =
-                    format!("the coordinator's records in {}-{} were not committed", M::TOPIC, self.at.partition);
-                self.runtime.report(Line::retried("uncommitted writes of a coordinator", &what, &error));
+                self.runtime.conditions.failed(&COMMIT_COORDINATOR, self.subject(), &error);
                 self.on_commit_failed(newest);
             }
         }

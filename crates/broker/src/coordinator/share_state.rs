@@ -42,6 +42,7 @@ impl ShareStateService {
             response_timeout: config.share.write_timeout,
             message_max_bytes: config.message_max_bytes,
             budgets: config.budgets.clone(),
+            conditions: config.conditions.clone(),
         };
         let dial: Arc<CallSender<ShareState>> = Arc::new(|_, call| match call {});
         let runtime = Runtime::new(tokio.clone(), dial, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));

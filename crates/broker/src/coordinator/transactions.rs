@@ -65,12 +65,13 @@ impl TransactionService {
         tokio: Handle,
     ) -> TransactionService {
         let own_id = config.node_id;
-        let markers = MarkerWriter::new(own_id, replicas.clone(), groups, peers.clone(), tokio.clone());
+        let markers = MarkerWriter::new(config, replicas.clone(), groups, peers.clone(), tokio.clone());
         let shared = RuntimeConfig {
             broker_id: own_id,
             response_timeout: RESPONSE_TIMEOUT,
             message_max_bytes: config.message_max_bytes,
             budgets: config.budgets.clone(),
+            conditions: config.conditions.clone(),
         };
         let dial = dial(producer_ids, markers.clone());
         let machine = config.transactions.machine.clone();

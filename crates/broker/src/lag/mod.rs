@@ -1,5 +1,6 @@
 //! Measures the consumer lag for the metrics, in bounded time and memory.
 
+mod readers;
 mod rows;
 mod uncommitted;
 
@@ -12,16 +13,17 @@ use raftsman_coordinator::groups::StoredGroup;
 use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::{MetadataImage, TopicImage};
 use raftsman_protocol::Str;
+use raftsman_protocol::readers::{CONSOLE_CONSUMER_PREFIX, Readers, Reading};
 use raftsman_protocol::redrive::JOURNAL_SUFFIX;
 use raftsman_replica_manager::LagSurvey;
 use raftsman_settings::node::METRICS_LAG_MAX_OFFSETS;
 use raftsman_types::{Offset, TopicId, TopicIdPartition, WallTime};
 use rand::seq::SliceRandom;
-
-use crate::api::BrokerState;
 pub use rows::{LagRows, PartitionLag};
 pub use uncommitted::LagMemory;
 use uncommitted::{Activity, GroupWatches, Watch, Watches};
+
+use crate::api::BrokerState;
 
 /// About this many offsets are copied and measured at a time.
 const BATCH_OFFSETS: usize = 10_000;
@@ -98,6 +100,7 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
     let mut capacity = limit.map_or(usize::MAX, |limit| limit as usize);
     let earlier = Arc::clone(&state.lag_memory.0.lock());
     let mut watches = Watches::default();
+    let readers = readers::of_new_groups(state, &image).await;
     let candidates = candidates(state, &image);
     let total: usize = candidates.iter().map(|group| group.offsets).sum();
     let mut survey = LagSurvey::in_parts(total.min(capacity).div_ceil(BATCH_OFFSETS));
@@ -113,7 +116,7 @@ pub async fn of_groups(state: &BrokerState) -> LagReport {
             continue;
         }
         reported += allowed;
-        let copy = |group: &StoredGroup| positions(state, &image, &name, group, earlier.of(&name), allowed);
+        let copy = |group: &StoredGroup| positions(state, &image, &name, group, earlier.of(&name), &readers, allowed);
         for topic in state.coordinator.inspect_group(&name, copy).unwrap_or_default() {
             batched += topic.committed.len() + topic.uncommitted.len();
             batch.push(topic);
@@ -202,10 +205,12 @@ fn positions(
     name: &Str,
     group: &StoredGroup,
     watches: Option<&GroupWatches>,
+    readers: &Readers,
     mut capacity: usize,
 ) -> Vec<Positions> {
-    // Consumers that have never committed may keep their positions elsewhere, or need none.
-    let is_commit_expected = !group.offsets.is_empty() && group.subscribed_topics().is_some();
+    let is_new = group.offsets.is_empty();
+    let is_commit_expected =
+        group.subscribed_topics().is_some() && !(is_new && name.starts_with(CONSOLE_CONSUMER_PREFIX));
     let activity = is_commit_expected.then(|| activity(group));
     let mut all = Vec::new();
     for (topic_name, ReadTopic { image: topic, is_whole }) in topics_of(state, image, group) {
@@ -217,7 +222,12 @@ fn positions(
         capacity -= committed.len();
         let lacks_offset = |partition: &&i32| committed.binary_search_by_key(*partition, |it| it.0).is_err();
         let others = topic.partitions.keys().filter(lacks_offset).take(if is_whole { capacity } else { 0 });
-        let watch = |partition: &i32| watches?.get(&topic.id)?.get(partition).copied();
+        let reading = if is_new { readers.of(group.member_clients(), topic_name) } else { Reading::Unknown };
+        let activity = activity.filter(|_| reading != Reading::Sustained);
+        let watch = |partition: &i32| match activity.filter(|_| reading == Reading::FromStart) {
+            Some(activity) => Some(Watch::unread_from_start(activity)),
+            None => watches?.get(&topic.id)?.get(partition).copied(),
+        };
         let uncommitted = Vec::from_iter(others.map(|partition| (*partition, watch(partition).unwrap_or_default())));
         capacity -= uncommitted.len();
         let (group, topic_id) = (name.clone(), topic.id);

@@ -37,6 +37,11 @@ pub(super) struct Watch {
 }
 
 impl Watch {
+    /// For consumers that are known to have skipped nothing.
+    pub fn unread_from_start(activity: Activity) -> Watch {
+        Watch { from: 0, confirmed: Some(activity) }
+    }
+
     /// Updates the watch and returns the partition's lag. `lags` holds the lag measured at the start of the log and the
     /// lag measured at `from`. `activity` is `None` if the group is not expected to commit an offset for the partition.
     pub fn observe(

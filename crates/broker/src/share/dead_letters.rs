@@ -23,6 +23,7 @@ use raftsman_types::{Backoff, BrokerId, Caller, ErrorCode, LeaderEpoch, Offset, 
 use super::Driver;
 use super::outcomes::Failure;
 use super::reading::batches;
+use crate::conditions::operations::{COPY_DEAD_LETTER, WRITE_DEAD_LETTERS};
 use crate::config::BrokerConfig;
 use crate::coordinator::TopicCreator;
 use crate::peers::Peers;
@@ -242,9 +243,7 @@ impl Driver {
                     (reason, pause >= BACKOFF.max || self.dead_letter_failure.lock().is_some())
                 }
             };
-            if crate::retry_log::is_new("writing dead letters", &reason) {
-                tracing::warn!(%group, %partition, "writes to the dead-letter queue are delayed: {reason}");
-            }
+            self.shared.conditions.failed(&WRITE_DEAD_LETTERS, self.subject(), &reason);
             *self.dead_letter_failure.lock() = is_lasting.then_some(reason);
             sleep(pause).await;
             pause = BACKOFF.after(pause);
@@ -291,9 +290,8 @@ impl Driver {
                 // The dead-letter record is too large, so leave out the original key, value and headers. The
                 // `__dlq.errors.*` headers still give the original record's topic, partition and offset.
                 letter = compose(offset, None);
-                if crate::retry_log::is_new("copying a record to a dead-letter topic", &to.name) {
-                    tracing::warn!(group = %self.key.group, partition = %self.at, offset, "a dead letter lacks the record's key and value; raise max.message.bytes of {}", to.name);
-                }
+                let cause = format_args!("raise max.message.bytes of {}", to.name);
+                self.shared.conditions.failed(&COPY_DEAD_LETTER, self.subject(), &cause);
             }
             if !batch.is_empty() && batch.uncompressed_size() + size_of(&letter) > limit {
                 last = offset - 1;

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
+use raftsman_conditions::{NodeConditions, Subject};
 use raftsman_coordinator::share_partition::{
     DeadLetters, DeliveryRules, KeptPartition, Limits, Readiness, SessionEnd, SharePartition, WaitingSummary,
 };
@@ -23,6 +24,7 @@ use super::offsets::{EARLIEST, leader_log, offset_at};
 use super::outcomes::{AllOutcomes, Failure, Outcomes};
 use super::waiting::WaitingBudget;
 use super::{DeadLetterTopics, ShareGroupSettings};
+use crate::conditions::operations::STORE_SHARE_STATE;
 use crate::coordinator::{ShareStateService, is_temporary};
 
 /// How long a share fetch waits for the share coordinator to return the partition's state.
@@ -37,6 +39,7 @@ pub(super) struct Shared {
     pub states: ShareStateService,
     pub dead_letters: DeadLetterTopics,
     pub write_timeout: Duration,
+    pub conditions: NodeConditions,
     pub clock: SystemClock,
     pub tokio: Handle,
     /// How much of the budget for waiting records is in use on this broker, summed over all [`WaitingBudget`]s.
@@ -137,6 +140,10 @@ enum Progress {
 }
 
 impl Driver {
+    pub fn subject(&self) -> Subject {
+        Subject::Name(format!("group {} in {}", self.key.group, self.at))
+    }
+
     /// Creates a driver from the state in the share coordinator. If no start offset is stored yet,
     /// `share.auto.offset.reset` decides where the group starts.
     pub(super) async fn load(
@@ -438,9 +445,7 @@ impl Driver {
                 }
                 // The outcome is unknown, so the changes are written again.
                 Err(error) if is_temporary(error) && self.is_leader() => {
-                    if crate::retry_log::is_new("storing share state", &error) {
-                        tracing::warn!(group = %self.key.group, partition = %self.at, %error, "a share group's state is not stored yet");
-                    }
+                    self.shared.conditions.failed(&STORE_SHARE_STATE, self.subject(), &error);
                 }
                 Err(error) => {
                     let error = if is_temporary(error) { ErrorCode::NotLeaderOrFollower } else { error };

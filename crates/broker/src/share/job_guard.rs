@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use raftsman_conditions::Subject;
 use raftsman_coordinator::runtime::Machine;
 use raftsman_coordinator::share_state::{Action, Key, NOT_BEGUN, Request, ShareState};
 use raftsman_env::runtime::boxed;
@@ -21,6 +22,7 @@ use tokio::sync::Semaphore;
 use super::offsets::common_end;
 use super::readers::{QueueIndex, Reader};
 use super::{Inner, LOAD_TIMEOUT, ShareService, progress};
+use crate::conditions::operations::LOOK_UP_JOBS;
 
 /// How long the result of a lookup applies. It is short, because an offset reset can move a position back.
 const RESULT_LIFETIME: Duration = Duration::from_secs(2);
@@ -108,9 +110,7 @@ impl ShareService {
         }
         let _turn = self.0.lookups.turns.acquire().await;
         let first_needed = self.look_up(at, readers, is_delayed).await.unwrap_or_else(|error| {
-            if crate::retry_log::is_new("looking up unfinished jobs", &error) {
-                tracing::warn!(partition = %at, %error, "retention waits, because a queue's position is unknown");
-            }
+            self.0.shared.conditions.failed(&LOOK_UP_JOBS, Subject::Name(at.to_string()), &error);
             0
         });
         let inner = Arc::clone(&self.0);

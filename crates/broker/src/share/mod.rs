@@ -38,17 +38,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_coordinator::share_partition::{AcknowledgedBatch, Limits, SessionEnd};
-use raftsman_env::runtime::{Handle, boxed};
-use raftsman_env::sync::Mutex;
-use raftsman_env::time::Instant;
-use raftsman_protocol::Str;
-use raftsman_replica_manager::{ReplicaManager, SystemClock};
-use raftsman_types::{Counter, ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
-use tokio::sync::OnceCell;
-
-use crate::config::ShareConfig;
-use crate::coordinator::ShareStateService;
 pub use backlog::Backlog;
 pub use connection::ShareConnection;
 pub use dead_letters::DeadLetterTopics;
@@ -56,6 +45,13 @@ pub(crate) use driver::Driver;
 use driver::{LOAD_TIMEOUT, PreviousBackoffs, Shared};
 pub use metrics::AcknowledgedRecords;
 pub use outcomes::JobCounts;
+use raftsman_coordinator::share_partition::{AcknowledgedBatch, Limits, SessionEnd};
+use raftsman_env::runtime::{Handle, boxed};
+use raftsman_env::sync::Mutex;
+use raftsman_env::time::Instant;
+use raftsman_protocol::Str;
+use raftsman_replica_manager::{ReplicaManager, SystemClock};
+use raftsman_types::{Counter, ErrorCode, LeaderEpoch, Principal, TopicIdPartition};
 #[cfg(test)]
 pub(crate) use reading::BYTES_READ;
 pub(crate) use reading::{AcquiredBatches, PartitionFetch};
@@ -63,6 +59,10 @@ pub(crate) use session_partitions::SessionPartitions;
 pub(crate) use sessions::{FINAL, FIRST};
 use sessions::{Member, Sessions};
 pub(crate) use settings::ShareGroupSettings;
+use tokio::sync::OnceCell;
+
+use crate::config::ShareConfig;
+use crate::coordinator::ShareStateService;
 
 /// A share partition is unloaded after this long without requests.
 const IDLE: Duration = Duration::from_secs(300);
@@ -109,7 +109,7 @@ struct Slot {
 impl ShareService {
     /// Creates the service. The tasks that persist state changes run on `tokio`.
     pub fn new(
-        config: &ShareConfig,
+        config: &crate::BrokerConfig,
         replicas: ReplicaManager,
         states: ShareStateService,
         dead_letters: DeadLetterTopics,
@@ -119,7 +119,8 @@ impl ShareService {
             replicas,
             states,
             dead_letters,
-            write_timeout: config.write_timeout,
+            write_timeout: config.share.write_timeout,
+            conditions: config.conditions.clone(),
             clock: SystemClock::start(),
             tokio,
             waiting_total: Arc::default(),
@@ -128,9 +129,9 @@ impl ShareService {
             outcomes: Default::default(),
         });
         let inner = Arc::new(Inner {
-            config: config.clone(),
+            config: config.share.clone(),
             shared,
-            sessions: Sessions::new(config.max_sessions),
+            sessions: Sessions::new(config.share.max_sessions),
             acknowledged: AcknowledgedRecords::default(),
             slots: Mutex::new(Slots { by_group: HashMap::new() }),
             backlogs: Mutex::default(),

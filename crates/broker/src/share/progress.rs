@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use raftsman_conditions::Subject;
 use raftsman_coordinator::share_state::{ACKNOWLEDGED, ARCHIVED, ARCHIVING, Key, NOT_BEGUN, Stored};
 use raftsman_metadata::{MetadataImage, StaticSettings, features};
 use raftsman_protocol::messages::report_share_progress::{FinishedOffsets, ReportShareProgressRequest, ShareProgress};
@@ -14,6 +15,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicId, TopicIdPartition};
 use rand::seq::SliceRandom;
 
 use super::ShareService;
+use crate::conditions::operations::REPORT_SHARE_PROGRESS;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -62,8 +64,12 @@ impl ShareService {
             // `Peers` logs an unreachable leader.
             let Ok(response) = self.0.shared.dead_letters.peers.ask(leader, &request, 0, TIMEOUT).await else { return };
             let error = ErrorCode::from_code(response.error_code);
-            if error != ErrorCode::None && crate::retry_log::is_new("reporting share progress", &error) {
-                tracing::warn!(%leader, %error, "a partition leader does not measure the backlog of share groups");
+            if error != ErrorCode::None {
+                self.0.shared.conditions.failed(
+                    &REPORT_SHARE_PROGRESS,
+                    Subject::Name(format!("broker {leader}")),
+                    &error,
+                );
             }
         }
     }

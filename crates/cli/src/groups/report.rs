@@ -14,6 +14,7 @@ use raftsman_client::group_lag::{
     ConsumerLag, GroupLags, LagBounds, MAX_COMMIT_INTERVAL_MS, Stall, StallCause, Stalls,
 };
 use raftsman_client::{Client, GroupListing, GroupMember, WaitingRecords};
+use raftsman_protocol::readers::Reading;
 use raftsman_settings::topic;
 use raftsman_types::{ErrorCode, TopicPartition, WallTime, listed, span};
 use serde_json::{Value, json};
@@ -69,6 +70,12 @@ impl Survey {
         for (at, stable) in &lags.open_transactions {
             let end = lags.ends.get(at).unwrap_or(stable);
             lags.unread.entry((at.clone(), *stable)).or_insert(ConsumerLag::of_offsets(*stable, *stable..*end));
+        }
+        if check.check_stalls {
+            match client.describe_readers(&groups).await {
+                Ok(readers) => lags.readers = readers,
+                Err(error) => complain!("WARN cannot tell where the consumers without a commit have started: {error}"),
+            }
         }
         Ok(Survey { groups, lags, stalls: Stalls::default(), check, unscanned, completeness })
     }
@@ -126,7 +133,8 @@ impl Survey {
         };
         if let Some(why) = why.filter(|_| self.check.check_stalls) {
             for (at, records) in self.lags.uncommitted_records(group) {
-                if !group.may_ignore(at) && stalls.iter().all(|stall| stall.at != *at) {
+                let is_reading = self.lags.reading(group, &at.topic) == Reading::Sustained;
+                if !group.may_ignore(at) && !is_reading && stalls.iter().all(|stall| stall.at != *at) {
                     problems.push((at.clone(), format!("{why}; the lag is up to {records}")));
                 }
             }
@@ -198,6 +206,9 @@ impl Survey {
 fn describe_stall(stall: &Stall) -> String {
     let waited = span(MAX_COMMIT_INTERVAL_MS);
     match stall.cause {
+        StallCause::NoProgress if stall.committed.is_none() => {
+            format!("stalled: records have waited for {waited}, and no offset has ever been committed")
+        }
         StallCause::NoProgress => format!("stalled: records have waited for {waited} without progress"),
         StallCause::NoMembers => "records are waiting, and the group has no members".to_owned(),
         StallCause::OpenTransaction(offset) => format!(

@@ -24,7 +24,7 @@ fn a_broker_that_dies_loses_no_dead_letters() {
     alter(&tools, "groups", "workers", group);
     assert_eq!(process(&tools, &["--max-messages", "2", "--reject"]), ["0", "1"]);
     wait_until("the letters to wait", WAIT_TIMEOUT, || {
-        cluster.nodes[0].output().contains("dead-letter queue are delayed")
+        cluster.nodes[0].output().contains("cannot write the dead letters")
     });
 
     cluster.nodes[0].kill();

@@ -14,11 +14,13 @@ use raftsman_protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
     HeldRecords,
 };
+use raftsman_protocol::readers::Readers;
 use raftsman_protocol::{ApiKey, Str};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::cluster::API_VERSIONS_VERSION;
 use super::{ByPartition, CoordinatorKey, at, by_topic};
+use crate::any_group::Group;
 use crate::applications::{ConnectedClients, GroupHistory};
 use crate::connection::check;
 use crate::{Client, ClientError, Connection};
@@ -40,11 +42,7 @@ impl Client {
                 clients.problems.push(format!("the clients of broker {id} are unknown, because it is down"));
                 continue;
             }
-            asking.spawn(async move {
-                let timed_out =
-                    ClientError::TimedOut { ms: BROKER_TIMEOUT.as_millis(), what: "no response".to_owned() };
-                (id, timeout(BROKER_TIMEOUT, client.clients_of(id)).await.unwrap_or(Err(timed_out)))
-            });
+            asking.spawn(async move { (id, client.clients_of(id, &DescribeClientsRequest::default()).await) });
         }
         let results = BTreeMap::from_iter(asking.join_all().await);
         if results.values().all(Result::is_err)
@@ -75,10 +73,40 @@ impl Client {
         self.retried("reading the user's groups", ask).await
     }
 
-    async fn clients_of(&self, broker: i32) -> Result<DescribeClientsResponse, ClientError> {
-        let connection = self.broker(broker).await?;
-        require_extension(&connection, ApiKey::DescribeClients, "Listing clients").await?;
-        let response = connection.request(&DescribeClientsRequest::default(), 0).await?;
+    /// How the members of those `groups` read that have never committed an offset.
+    ///
+    /// # Errors
+    /// A broker has not described its clients.
+    pub async fn describe_readers(&self, groups: &[Group]) -> Result<Readers, ClientError> {
+        let members = groups.iter().filter(|group| group.has_never_committed()).flat_map(|it| &it.described.members);
+        let client_ids = Vec::from_iter(members.map(|member| member.client_id.as_str()));
+        let mut readers = Readers::default();
+        if client_ids.is_empty() {
+            return Ok(readers);
+        }
+        let (request, mut asking) = (Readers::request(client_ids), JoinSet::new());
+        for broker in self.describe_cluster().await?.brokers.into_iter().filter(|broker| !broker.is_fenced) {
+            let (client, request) = (self.clone(), request.clone());
+            asking.spawn(async move { client.clients_of(broker.node_id, &request).await });
+        }
+        for response in asking.join_all().await {
+            readers.add(response?);
+        }
+        Ok(readers)
+    }
+
+    async fn clients_of(
+        &self,
+        broker: i32,
+        request: &DescribeClientsRequest,
+    ) -> Result<DescribeClientsResponse, ClientError> {
+        let asking = async {
+            let connection = self.broker(broker).await?;
+            require_extension(&connection, ApiKey::DescribeClients, "Listing clients").await?;
+            connection.request(request, 0).await
+        };
+        let timed_out = |_| ClientError::TimedOut { ms: BROKER_TIMEOUT.as_millis(), what: "no response".to_owned() };
+        let response = timeout(BROKER_TIMEOUT, asking).await.map_err(timed_out)??;
         check(response.error_code, None, || "listing clients needs Describe on the cluster".to_owned())?;
         Ok(response)
     }

@@ -73,7 +73,7 @@ fn rejoins_count_only_while_the_members_stay_the_same() {
 fn a_client_is_one_row_and_a_topic_filter_reduces_its_rates() {
     let mut clients = ConnectedClients::default();
     for (broker, name, rate) in [(1, "orders", 100), (2, "orders", 20), (3, "logs", 3)] {
-        let topics = vec![ClientTopic { name: name.into(), is_write: true, rate, idle_ms: 0 }];
+        let topics = vec![ClientTopic { name: name.into(), is_write: true, rate, idle_ms: 0, ..Default::default() }];
         let client = DescribedClient { connections: 1, write_rate: rate, topics, ..DescribedClient::default() };
         let other = DescribedClient { host: "other".into(), has_untracked_topics: true, ..DescribedClient::default() };
         clients.add(broker, DescribeClientsResponse { clients: vec![client, other], ..Default::default() });

@@ -158,8 +158,24 @@ fn a_partition_is_stalled_whatever_the_others_do() {
     assert_eq!(stalled(&|n| observation([(Some(0), n), (Some(0), n / 2)])), [(0, 15_000)]);
     assert_eq!(stalled(&|n| observation([(None, 10 + n), (Some(n), n)])), [(0, 15_000)]);
     assert_eq!(stalled(&|_| observation([(None, 10), (None, 0)])), [], "it may have started at the end");
-    assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [], "it may never commit");
+    assert_eq!(stalled(&|n| observation([(None, 10 + n), (None, 0)])), [(0, 15_000)]);
     assert_eq!(stalled(&|n| observation([(None, 10), (Some(n), n)])), [], "it may have started at the end");
+}
+
+#[test]
+fn a_group_that_never_commits_is_stalled_unless_it_keeps_reading() {
+    use raftsman_protocol::messages::describe_clients::{ClientTopic, DescribeClientsResponse, DescribedClient};
+
+    let read_by = |client_id: &'static str, reading_ms, end| {
+        let topic = ClientTopic { name: "t".into(), is_from_start: true, reading_ms, ..Default::default() };
+        let client = DescribedClient { client_id: client_id.into(), topics: vec![topic], ..Default::default() };
+        let (group, mut lags) = observation([(None, end), (None, 0)]);
+        lags.readers.add(DescribeClientsResponse { clients: vec![client], ..Default::default() });
+        (group, lags)
+    };
+    assert_eq!(stalled(&|_| read_by("c", 0, 10)), [(0, 0)]);
+    assert_eq!(stalled(&|_| read_by("another", 0, 10)), []);
+    assert_eq!(stalled(&|n| read_by("c", 400_000, 10 + n)), []);
 }
 
 /// A queue with ten unfinished jobs in each partition.

@@ -83,6 +83,10 @@ kinds! {
         page: "disk-failures#full-disks",
         causes: &[&SNAPSHOTS_FAILING],
     }
+    METADATA_DELETED = Warning "metadata-deleted" "A running controller's metadata was deleted" {
+        remedy: "Keep clean-up scripts away from the data directory. The warning ends after an hour",
+        page: "disk-failures#deleted-metadata",
+    }
     SNAPSHOTS_FAILING = Warning "snapshots-failing" "A controller cannot write metadata snapshots" {
         remedy: "Check the metadata disk's free space and permissions. The metadata log grows until a retry succeeds",
         page: "disk-failures#full-disks",

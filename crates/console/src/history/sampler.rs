@@ -17,10 +17,9 @@ use raftsman_types::TopicPartition;
 use super::recorders::Recorders;
 use super::recording::Recording;
 use super::series::{Point, Sample};
-use crate::Parts;
 use crate::feed::now_ms;
-use crate::lag;
 use crate::topics::is_internal;
+use crate::{Parts, lag};
 
 const MAX_GROUPS: usize = 1_000;
 /// The most offsets of groups without members in a sample: while somebody uses the console, and otherwise.
@@ -132,6 +131,10 @@ impl Survey {
         let mut partitions = partitions(&image);
         partitions.extend(groups.iter().flat_map(Group::partitions).filter(|at| is_internal(&at.topic)).cloned());
         let mut lags = lag::measure(console, client, &groups, partitions).await;
+        match client.describe_readers(&groups).await {
+            Ok(readers) => lags.readers = readers,
+            Err(error) => tracing::debug!(target: LOGGER, "the console may miss stalls of new groups: {error}"),
+        }
         for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
             let Some(end) = lags.ends.get(at) else { continue };
             let by_offsets = ConsumerLag::of_offsets(committed.offset, 0..*end);

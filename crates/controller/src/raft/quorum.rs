@@ -46,6 +46,7 @@ impl Quorum {
         let mut tasks = vec![
             boxed(node.clone().track_catch_up()),
             boxed(node.clone().keep_acknowledgements()),
+            boxed(node.clone().keep_files()),
             boxed(node.clone().snapshot_by_size(config.raft.snapshot_after_bytes)),
             boxed(election.clone().watch_leaders()),
             boxed(election.clone().run_succession()),

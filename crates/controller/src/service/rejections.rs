@@ -47,6 +47,7 @@ async fn denying(operation: Operation) -> (Arc<Quorum>, TempDir) {
         cluster_id: None,
         directory_id,
         earlier_life: None,
+        reclaim: None,
         settings_file: None,
         initial_controllers: Vec::new(),
         session_timeout_ms: 1000,

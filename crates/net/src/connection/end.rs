@@ -26,7 +26,7 @@ pub(crate) enum End {
     Silent(Duration),
     #[error(
         "max.connections or max.connections.per.ip is reached, and the remaining connections are reserved for \
-         brokers; or the address exceeds connection_creation_rate"
+         brokers and health checks; or the address exceeds connection_creation_rate"
     )]
     Full,
     #[error("the memory budget is exhausted, and the client has read no responses for {0:?}")]

@@ -29,8 +29,7 @@ use crate::connection::identity::Identity;
 use crate::connection::output::Output;
 use crate::connection::pipeline::Pipeline;
 use crate::connection::receive_buffer::{ReceiveBudget, ReceiveBuffer};
-use crate::dispatcher::MIN_HEADER_BYTES;
-use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, Peer, Reply};
+use crate::dispatcher::{ConnectionDispatcher, Dispatched, Dispatcher, MIN_HEADER_BYTES, Peer, Reply};
 use crate::limits::ConnectionLimits;
 use crate::limits::creation_rate::CreationRate;
 use crate::metrics::NetworkMetrics;
@@ -41,13 +40,15 @@ use crate::{CloseReason, NetworkConfig, ResponseBudget};
 
 /// How long a closing connection may make no progress with its earlier requests and their responses.
 const LAST_REQUESTS_TIMEOUT: Duration = Duration::from_secs(10);
-/// The maximum size of the first Kafka request on a connection that uses a slot reserved for brokers.
-const MAX_FIRST_BROKER_REQUEST_BYTES: usize = 4 << 10;
+/// The maximum size of the first Kafka request on a connection that uses a reserved slot.
+const MAX_FIRST_RESERVED_REQUEST_BYTES: usize = 4 << 10;
 /// The maximum number of read, dispatch and write rounds before a connection yields to the others on its thread.
 const MAX_ROUNDS: usize = 16;
 
 /// Prefix of the client id in requests that brokers send to each other in Kafka's protocol.
 pub const BROKER_CLIENT_PREFIX: &str = "broker-";
+/// The client ID of `raftsman health`, which may connect to a full listener.
+pub const HEALTH_CLIENT_ID: &str = "raftsman-health";
 
 /// What all connections of a broker share.
 #[derive(Clone)]
@@ -84,8 +85,8 @@ impl Shared {
 pub(crate) struct Admission {
     /// Whether the listener also speaks HTTP/2.
     pub(crate) takes_http2: bool,
-    /// Whether the connection uses a slot that is reserved for brokers.
-    pub(crate) brokers_only: bool,
+    /// Whether the connection uses a slot that is reserved for brokers and health checks.
+    pub(crate) is_reserved: bool,
 }
 
 /// A client connection: reads frames, dispatches them, and writes the responses in order.
@@ -100,8 +101,8 @@ pub(crate) struct Connection {
     identity: Identity,
     /// A SASL token that waits for the provider's signing keys. Later frames wait behind it.
     held_token: Option<(Bytes, Charge)>,
-    /// Whether a request had a broker's client ID. Checked only if the connection uses a slot reserved for brokers.
-    is_from_broker: bool,
+    /// Whether a request had a broker's client ID. Checked only if the connection uses a reserved slot.
+    may_use_reserved: bool,
     timer: Pin<Box<Sleep>>,
     /// Wakes the connection when request memory is freed. Set only while the memory budget is exhausted.
     freed: Option<Pin<Box<OwnedNotified>>>,
@@ -114,11 +115,12 @@ pub(crate) struct Connection {
     ending: Option<Ending>,
 }
 
-/// Whether a request has a broker's client ID. This check only keeps ordinary clients out of the connection slots
-/// reserved for brokers. It is not authentication, because any client can send such an ID.
-fn is_from_broker(frame: &Bytes) -> bool {
+/// Whether a request has the client ID of a broker or a health check. This only keeps ordinary clients out of the reserved
+/// connection slots. It is not authentication, because any client can send such an ID.
+fn may_use_reserved(frame: &Bytes) -> bool {
     let header = RequestHeader::decode(&mut Reader::new(frame.clone()));
-    header.is_ok_and(|header| header.client_id.is_some_and(|name| name.starts_with(BROKER_CLIENT_PREFIX)))
+    let client_id = header.ok().and_then(|header| header.client_id);
+    client_id.is_some_and(|id| id.starts_with(BROKER_CLIENT_PREFIX) || id == HEALTH_CLIENT_ID)
 }
 
 /// The state of a closing connection, which accepts no new requests but completes the earlier ones.
@@ -148,7 +150,7 @@ impl Connection {
             output: Output::new(shared.responses.reservation()),
             identity,
             held_token: None,
-            is_from_broker: false,
+            may_use_reserved: false,
             timer: Box::pin(sleep_until(now + shared.config.first_request_timeout)),
             freed: None,
             memory_wait: None,
@@ -319,9 +321,9 @@ impl Connection {
 
     fn take_frame(&mut self, frame: Bytes, charge: Charge) -> Result<(), CloseReason> {
         let was_known = self.identity.is_known();
-        if self.admission.brokers_only && was_known && !self.is_from_broker {
-            self.is_from_broker = is_from_broker(&frame);
-            if !self.is_from_broker {
+        if self.admission.is_reserved && was_known && !self.may_use_reserved {
+            self.may_use_reserved = may_use_reserved(&frame);
+            if !self.may_use_reserved {
                 self.end(End::Full);
                 return Ok(());
             }
@@ -356,12 +358,12 @@ impl Connection {
     }
 
     /// Updates the limits on the size of incoming frames. Only small frames are accepted before authentication. The
-    /// same applies to a connection that occupies a slot reserved for brokers, until it has sent a broker's client ID.
+    /// same applies to a connection that occupies a reserved slot, until its client ID entitles it to that.
     fn limit_frames(&mut self) {
         let limits = self.identity.frame_limits();
-        let is_proven = !self.admission.brokers_only || self.is_from_broker;
+        let is_proven = !self.admission.is_reserved || self.may_use_reserved;
         let usual_max =
-            if is_proven { self.shared.config.socket_request_max_bytes } else { MAX_FIRST_BROKER_REQUEST_BYTES };
+            if is_proven { self.shared.config.socket_request_max_bytes } else { MAX_FIRST_RESERVED_REQUEST_BYTES };
         let (min, max) = limits.unwrap_or((MIN_HEADER_BYTES, usual_max));
         self.reader.set_limits(min, max);
     }

@@ -14,8 +14,8 @@ const FIRST_BUFFER_CHECK: Duration = Duration::from_millis(10);
 /// How often a connection with buffered data checks whether the request or response memory budget is exhausted. The
 /// connection's timeouts are shorter in that case.
 const SPENT_CHECK: Duration = Duration::from_secs(1);
-/// How long a connection in a slot reserved for brokers may take to start HTTP/2 or to send its first request.
-const BROKERS_FIRST_BYTES: Duration = Duration::from_secs(5);
+/// How long a connection in a reserved slot may take to start HTTP/2 or to send its first request.
+const RESERVED_FIRST_BYTES: Duration = Duration::from_secs(5);
 
 impl Connection {
     pub(super) fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<End> {
@@ -84,8 +84,8 @@ impl Connection {
         if self.reader.is_first() {
             let allowed = config.first_request_timeout;
             match self.reader.first_began() {
-                _ if self.admission.brokers_only => {
-                    at_latest(self.opened + BROKERS_FIRST_BYTES, End::FirstRequest(BROKERS_FIRST_BYTES));
+                _ if self.admission.is_reserved => {
+                    at_latest(self.opened + RESERVED_FIRST_BYTES, End::FirstRequest(RESERVED_FIRST_BYTES));
                 }
                 Some(began) => {
                     at_latest(began + allowed + self.reader.first_request_extension(), End::FirstRequest(allowed))

@@ -11,31 +11,36 @@ pub(crate) mod shortage;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use raftsman_env::sync::{Mutex, RwLock};
 use raftsman_env::task::unconstrained;
+use raftsman_env::time::sleep;
 
 use crate::limits::creation_rate::CreationRate;
 use crate::limits::held::HeldConnections;
 use crate::limits::per_address::PerAddress;
 use crate::limits::semaphore::{Permit, ResizableSemaphore};
-use crate::limits::shortage::{ConnectionLimit, ConnectionUsage, Shortages};
+use crate::limits::shortage::{ConnectionLimit, ConnectionUsage, MAX_WAIT, Shortages};
 use crate::{LimitsOfListener, NetworkConfig};
 
 /// How many of the connection slots reserved for brokers one IP address may use, but never more than half of them.
 /// Without this limit, one client could take them all: a connection holds its slot until its first bytes show that the
 /// peer is not a broker.
 const RESERVED_FOR_BROKERS_PER_IP: usize = 32;
+/// The slots for health checks on listeners without slots for brokers. One check opens up to six connections.
+const RESERVED_FOR_HEALTH_CHECKS: usize = 16;
 /// The lower bound of [`ConnectionLimits::max_pending_authentications`]. That limit shrinks as the listener fills up.
 /// If it became too small, a few clients that authenticate slowly could delay the connections of brokers.
 const MIN_PENDING_AUTHENTICATIONS: usize = 64;
 
 /// Limits the number of connections: in total (`max.connections`), per listener, and per address
-/// (`max.connections.per.ip`). The inter-broker listener has reserved slots, so that clients cannot lock brokers out.
+/// (`max.connections.per.ip`). Slots are reserved, so that clients can lock out neither brokers nor health checks.
 pub(crate) struct ConnectionLimits {
     clients: ResizableSemaphore,
     brokers: ResizableSemaphore,
     brokers_per_ip: usize,
+    health_checks: ResizableSemaphore,
     per_ip: RwLock<PerIp>,
     all: PerAddress,
     in_reserved_slot: PerAddress,
@@ -49,6 +54,8 @@ pub(crate) struct ConnectionLimits {
 pub(crate) struct ListenerLimiter {
     permits: ResizableSemaphore,
     pub(crate) rate: CreationRate,
+    /// Whether no slot has been free since a connection waited in vain.
+    is_locked: AtomicBool,
 }
 
 impl ListenerLimiter {
@@ -59,7 +66,11 @@ impl ListenerLimiter {
 
     fn new(limits: LimitsOfListener) -> Arc<ListenerLimiter> {
         let rate = CreationRate::new(limits.max_connection_creation_rate);
-        Arc::new(ListenerLimiter { permits: ResizableSemaphore::new(limits.max_connections), rate })
+        Arc::new(ListenerLimiter {
+            permits: ResizableSemaphore::new(limits.max_connections),
+            rate,
+            is_locked: false.into(),
+        })
     }
 }
 
@@ -90,9 +101,9 @@ impl PerIp {
 /// Permission to accept one more connection.
 pub(crate) struct AcceptPermit {
     /// The permits that the connection holds. An ordinary connection holds one of the broker-wide limit and one of its
-    /// listener's limit. A connection in a slot reserved for brokers holds only that slot's permit.
+    /// listener's limit. A connection in a reserved slot holds only that slot's permit.
     slots: (Permit, Option<Permit>),
-    /// Set for a slot that is reserved for brokers: the limit that left no ordinary slot.
+    /// Set for a reserved slot: the limit that left no ordinary slot.
     reserved_because: Option<ConnectionLimit>,
 }
 
@@ -109,8 +120,8 @@ impl ConnectionPermit {
         ConnectionPermit { _counted: place, reserved_because: None }
     }
 
-    /// Whether the slot is reserved for brokers.
-    pub(crate) fn is_for_brokers(&self) -> bool {
+    /// Whether the slot is only for brokers and health checks.
+    pub(crate) fn is_reserved(&self) -> bool {
         self.reserved_because.is_some()
     }
 }
@@ -123,6 +134,7 @@ impl ConnectionLimits {
             clients: ResizableSemaphore::new(config.max_connections),
             brokers: ResizableSemaphore::new(config.reserved_for_brokers),
             brokers_per_ip: RESERVED_FOR_BROKERS_PER_IP.min(config.reserved_for_brokers.div_ceil(2)),
+            health_checks: ResizableSemaphore::new(RESERVED_FOR_HEALTH_CHECKS),
             per_ip: RwLock::new(PerIp::of(config)),
             all: PerAddress::default(),
             in_reserved_slot: PerAddress::default(),
@@ -165,25 +177,35 @@ impl ConnectionLimits {
     }
 
     /// Waits until a listener may serve another connection. `with_brokers` is true for the inter-broker listener, which
-    /// can also use the slots reserved for brokers.
+    /// can also use the slots reserved for brokers. Other listeners that stay full use those for health checks, because
+    /// a check would otherwise wait in the accept queue behind all other clients.
     pub(crate) async fn accept_permit(&self, listener: &ListenerLimiter, with_brokers: bool) -> Option<AcceptPermit> {
         let reserved_because = Some(listener.scarcest_limit());
         // Take the listener's permit first, so that a full listener holds no broker-wide permit while it waits.
         let for_clients = async {
             let own = listener.permits.take().await?;
-            Some(AcceptPermit { slots: (self.clients.take().await?, Some(own)), reserved_because: None })
+            let slots = (self.clients.take().await?, Some(own));
+            listener.is_locked.store(false, Ordering::Relaxed);
+            Some(AcceptPermit { slots, reserved_because: None })
+        };
+        let reserved = async {
+            if !with_brokers && !listener.is_locked.load(Ordering::Relaxed) {
+                sleep(MAX_WAIT).await;
+                listener.is_locked.store(true, Ordering::Relaxed);
+            }
+            if with_brokers { &self.brokers } else { &self.health_checks }.take().await
         };
         tokio::select! {
             biased;
             // Without `unconstrained`, Tokio's cooperative scheduling could return `Pending` although an ordinary
-            // permit is free. The next branch would then win, and give a slot reserved for brokers to a client.
+            // permit is free. The next branch would then win, and give a reserved slot to a client.
             permit = unconstrained(for_clients) => permit,
-            permit = self.brokers.take(), if with_brokers => Some(AcceptPermit { slots: (permit?, None), reserved_because }),
+            permit = reserved => Some(AcceptPermit { slots: (permit?, None), reserved_because }),
         }
     }
 
-    /// Applies `max.connections.per.ip` to an accepted connection. On the inter-broker listener (`with_brokers`), a
-    /// connection over the limit may take a slot reserved for brokers, because the peer may be a broker.
+    /// Applies `max.connections.per.ip` to an accepted connection. A connection over the limit may take a reserved
+    /// slot, because it may be a health check or, on the inter-broker listener (`with_brokers`), a broker's.
     ///
     /// # Errors
     /// The limit because of which the connection must be rejected.
@@ -193,25 +215,38 @@ impl ConnectionLimits {
         permit: AcceptPermit,
         with_brokers: bool,
     ) -> Result<ConnectionPermit, ConnectionLimit> {
-        if let Some(reached) = permit.reserved_because {
-            return self.in_reserved_slot(address, permit).ok_or(reached);
-        }
         let (limit, reached) = self.per_ip.read().limit_of(address);
+        if limit == 0 && !with_brokers {
+            return Err(reached);
+        }
+        if let Some(reached) = permit.reserved_because {
+            return self.in_reserved_slot(address, permit, with_brokers).ok_or(reached);
+        }
         if let Some(of_address) = self.all.count(address, limit) {
             return Ok(ConnectionPermit { _counted: Box::new((permit.slots, of_address)), reserved_because: None });
         }
-        with_brokers.then(|| self.admit_broker(address, reached)).flatten().ok_or(reached)
+        self.admit_reserved(address, reached, with_brokers).ok_or(reached)
     }
 
-    /// Takes a slot reserved for brokers, if one is free.
-    pub(crate) fn admit_broker(&self, address: IpAddr, reached: ConnectionLimit) -> Option<ConnectionPermit> {
-        let permit = AcceptPermit { slots: (self.brokers.try_take()?, None), reserved_because: Some(reached) };
-        self.in_reserved_slot(address, permit)
+    /// Takes a reserved slot, if one is free.
+    pub(crate) fn admit_reserved(
+        &self,
+        address: IpAddr,
+        reached: ConnectionLimit,
+        with_brokers: bool,
+    ) -> Option<ConnectionPermit> {
+        let slot = if with_brokers { &self.brokers } else { &self.health_checks }.try_take()?;
+        self.in_reserved_slot(
+            address,
+            AcceptPermit { slots: (slot, None), reserved_because: Some(reached) },
+            with_brokers,
+        )
     }
 
-    fn in_reserved_slot(&self, address: IpAddr, permit: AcceptPermit) -> Option<ConnectionPermit> {
+    fn in_reserved_slot(&self, address: IpAddr, permit: AcceptPermit, with_brokers: bool) -> Option<ConnectionPermit> {
         let AcceptPermit { slots, reserved_because } = permit;
-        let of_brokers = self.in_reserved_slot.count(address, self.brokers_per_ip)?;
+        let of_brokers =
+            if with_brokers { Some(self.in_reserved_slot.count(address, self.brokers_per_ip)?) } else { None };
         let of_address = self.all.count(address, usize::MAX)?;
         Some(ConnectionPermit { _counted: Box::new((slots, of_address, of_brokers)), reserved_because })
     }
@@ -244,7 +279,7 @@ mod tests {
             assert_eq!(place.is_some(), admitted, "after {}", places.len());
             places.extend(place);
         }
-        let for_brokers: Vec<bool> = places.iter().map(ConnectionPermit::is_for_brokers).collect();
+        let for_brokers: Vec<bool> = places.iter().map(ConnectionPermit::is_reserved).collect();
         assert_eq!(for_brokers, [false, true, true, true, true]);
         places.truncate(2);
         let permit = limits.accept_permit(&listener, true).await.expect("there is room again");

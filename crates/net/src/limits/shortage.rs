@@ -1,6 +1,5 @@
 //! Remembers which limits keep rejecting or delaying new connections, for health checks.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -8,12 +7,13 @@ use std::time::Duration;
 
 use raftsman_env::sync::Mutex;
 use raftsman_env::task::unconstrained;
-use raftsman_env::time::{Instant, timeout};
+use raftsman_env::time::timeout;
+use raftsman_types::{MonotonicTime, Recurrence, Streaks};
 
-use crate::streak::Streak;
+use crate::clock::monotonic_time;
 
 /// A connection that waits this long for one limit counts as locked out, because all others queue behind it.
-const MAX_WAIT: Duration = Duration::from_secs(2);
+pub(super) const MAX_WAIT: Duration = Duration::from_secs(2);
 /// Further addresses are not tracked.
 const MAX_ADDRESSES: usize = 64;
 
@@ -68,8 +68,17 @@ pub struct ConnectionUsage {
 /// A listener, its limit, and what that limit does to clients.
 type StreakKey = (Arc<str>, ConnectionLimit, LimitEffect);
 
-#[derive(Default)]
-pub(crate) struct Shortages(Mutex<BTreeMap<StreakKey, Streak>>);
+pub(crate) struct Shortages {
+    of_listeners: Mutex<Streaks<StreakKey>>,
+    of_addresses: Mutex<Streaks<StreakKey>>,
+}
+
+impl Default for Shortages {
+    fn default() -> Shortages {
+        let [of_listeners, of_addresses] = [usize::MAX, MAX_ADDRESSES].map(|most| Mutex::new(Streaks::new(most)));
+        Shortages { of_listeners, of_addresses }
+    }
+}
 
 impl Shortages {
     pub(crate) fn record_rejection(&self, listener: &Arc<str>, limit: ConnectionLimit, address: IpAddr) {
@@ -77,7 +86,7 @@ impl Shortages {
             ConnectionLimit::Total | ConnectionLimit::Listener => LimitEffect::LocksOut,
             _ => LimitEffect::Rejects(address.to_canonical()),
         };
-        self.record(Instant::now(), listener, limit, effect);
+        self.record(monotonic_time(), listener, limit, effect);
     }
 
     /// Awaits `admission`, and records it if `limit` makes the connection wait.
@@ -92,40 +101,42 @@ impl Shortages {
         tokio::select! {
             biased;
             admitted = &mut admission => return admitted,
-            () = std::future::ready(()) => self.record(Instant::now(), listener, limit, LimitEffect::Delays),
+            () = std::future::ready(()) => self.record(monotonic_time(), listener, limit, LimitEffect::Delays),
         }
         loop {
             match timeout(MAX_WAIT, &mut admission).await {
                 Ok(admitted) => return admitted,
-                Err(_) => self.record(Instant::now(), listener, limit, LimitEffect::LocksOut),
+                Err(_) => self.record(monotonic_time(), listener, limit, LimitEffect::LocksOut),
             }
         }
     }
 
-    fn record(&self, now: Instant, listener: &Arc<str>, limit: ConnectionLimit, effect: LimitEffect) {
-        let mut streaks = self.0.lock();
-        let key = (listener.clone(), limit, effect);
-        if let Some(streak) = streaks.get_mut(&key) {
-            return streak.record(now);
-        }
-        streaks.retain(|_, streak| !streak.has_ended(now));
-        if streaks.len() < MAX_ADDRESSES || !matches!(effect, LimitEffect::Rejects(_)) {
-            streaks.insert(key, Streak::new(now));
-        }
+    fn record(&self, now: MonotonicTime, listener: &Arc<str>, limit: ConnectionLimit, effect: LimitEffect) {
+        let streaks = if matches!(effect, LimitEffect::Rejects(_)) { &self.of_addresses } else { &self.of_listeners };
+        streaks.lock().record(now, Recurrence::RETRIES, (listener.clone(), limit, effect), ());
     }
 
     /// Sorted by listener and limit.
-    pub(crate) fn lasting(&self, now: Instant) -> Vec<Shortage> {
-        let streaks = self.0.lock();
-        let lasting = streaks.iter().filter_map(|((listener, limit, effect), streak)| {
-            Some(Shortage { listener: listener.clone(), limit: *limit, effect: *effect, age: streak.lasting(now)? })
-        });
-        lasting.collect()
+    pub(crate) fn lasting(&self, now: MonotonicTime) -> Vec<Shortage> {
+        let mut lasting = Vec::new();
+        for streaks in [&self.of_listeners, &self.of_addresses] {
+            lasting.extend(streaks.lock().lasting(now).map(|((listener, limit, effect), streak)| Shortage {
+                listener: listener.clone(),
+                limit: *limit,
+                effect: *effect,
+                age: now.since(streak.since),
+            }));
+        }
+        lasting.sort_by_key(|it| (it.listener.clone(), it.limit));
+        lasting
     }
 
     #[cfg(test)]
     pub(crate) fn has_recorded(&self, limit: ConnectionLimit, effect: LimitEffect) -> bool {
-        self.0.lock().keys().any(|key| (key.1, key.2) == (limit, effect))
+        let has = |streaks: &Mutex<Streaks<StreakKey>>| {
+            streaks.lock().current(monotonic_time()).any(|(key, _)| (key.1, key.2) == (limit, effect))
+        };
+        has(&self.of_listeners) || has(&self.of_addresses)
     }
 }
 
@@ -135,8 +146,8 @@ mod tests {
 
     #[test]
     fn many_addresses_use_bounded_memory_and_hide_no_full_listener() {
-        let (shortages, listener, start) = (Shortages::default(), Arc::from("A"), Instant::now());
-        let at = |seconds| start + Duration::from_secs(seconds);
+        let (shortages, listener) = (Shortages::default(), Arc::from("A"));
+        let at = |seconds: u64| MonotonicTime::from_millis(1000 * seconds);
         for now in [0, 10, 20].map(at) {
             for last in 0..=255 {
                 let effect = LimitEffect::Rejects([192, 0, 2, last].into());

@@ -10,13 +10,12 @@ use raftsman_env::process::PerProcess;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, sleep};
 use raftsman_tls::ServerTls;
-use raftsman_types::{Backoff, LogLimiter};
+use raftsman_types::{Backoff, LogLimiter, Recurrence, Streaks};
 use socket2::{SockRef, TcpKeepalive};
 
 use super::socket::ListeningSocket;
 use crate::clock::monotonic_time;
 use crate::dispatcher::Peer;
-use crate::streak::Streak;
 use crate::stream::Stream;
 
 const BACKOFF: Backoff = Backoff { initial: Duration::from_millis(10), max: Duration::from_secs(1) };
@@ -26,20 +25,12 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 const NO_MORE_FILES: [i32; 2] = [24, 23];
 
 /// All listeners share this, because the usual cause is the process's limit of open files.
-static ACCEPT_ERRORS: PerProcess<Mutex<Option<(Streak, String)>>> = PerProcess::new(Mutex::default);
+static ACCEPT_ERRORS: PerProcess<Mutex<Streaks<(), String>>> = PerProcess::new(|| Mutex::new(Streaks::new(1)));
 
 /// The last error and the time since the first, if this process keeps failing to accept connections.
 pub fn lasting_accept_error() -> Option<(String, Duration)> {
-    let (streak, error) = ACCEPT_ERRORS.lock().clone()?;
-    Some((error, streak.lasting(Instant::now())?))
-}
-
-fn record_accept_error(error: &io::Error) {
-    let now = Instant::now();
-    let mut errors = ACCEPT_ERRORS.lock();
-    let (streak, last) = errors.get_or_insert((Streak::new(now), String::new()));
-    streak.record(now);
-    *last = error.to_string();
+    let now = monotonic_time();
+    ACCEPT_ERRORS.lock().lasting(now).next().map(|((), streak)| (streak.latest.clone(), now.since(streak.since)))
 }
 
 /// The behavior of one kind of listener: how it limits connections, and how it serves an admitted connection.
@@ -132,7 +123,7 @@ impl Acceptor {
             if matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset) {
                 continue;
             }
-            record_accept_error(&error);
+            ACCEPT_ERRORS.lock().record(monotonic_time(), Recurrence::RETRIES, (), error.to_string());
             if let (Some(spare), TcpListener::Real(listener)) = (&mut *spare, &self.socket)
                 && backoff == BACKOFF.max
                 && error.raw_os_error().is_some_and(|code| NO_MORE_FILES.contains(&code))

@@ -86,7 +86,8 @@ impl<P: Protocol<Permit = ConnectionPermit>> AddressRate<P> {
 
     fn admit_if_broker(&self, address: IpAddr) -> Result<ConnectionPermit, Rejection> {
         let limits = self.threads.limits();
-        let permit = self.with_brokers.then(|| limits.admit_broker(address, ConnectionLimit::AddressRate)).flatten();
+        let permit =
+            self.with_brokers.then(|| limits.admit_reserved(address, ConnectionLimit::AddressRate, true)).flatten();
         permit.ok_or_else(|| {
             limits.shortages.record_rejection(&self.name, ConnectionLimit::AddressRate, address);
             self.metrics.rejected.add(1);

@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_env::runtime::BoxFuture;
-use raftsman_env::time::Instant;
 use raftsman_sasl::{
     AuthContext, BadToken, Credentials, Identity, Mechanism, NodeNames, ScramUsers, ServerAuthenticator, ServerStep,
     TokenRules, Trust, Verifier,
@@ -16,7 +15,7 @@ use tokio::sync::Semaphore;
 use super::audit::{Attempt, AuthenticationLog};
 use super::revocation::{RevocableSessions, Revocation};
 use super::signing_keys::{KeyFailure, KeySource, SigningKeys};
-use crate::clock::wall_time;
+use crate::clock::{monotonic_time, wall_time};
 use crate::dial::SaslCredentials;
 use crate::handshake_threads::HTTP_HANDSHAKES;
 
@@ -261,7 +260,7 @@ impl SaslServer {
 
     /// Why the last attempt to fetch the signing keys has not succeeded.
     pub fn key_failure(&self) -> Option<KeyFailure> {
-        self.keys.as_ref()?.failure(Instant::now())
+        self.keys.as_ref()?.failure(monotonic_time())
     }
 
     /// See [`SigningKeys::refresh`]. A failure counts towards the node's condition.
@@ -271,7 +270,7 @@ impl SaslServer {
             let Some((keys, refreshed)) = server.keys.as_ref().zip(refreshed) else { return true };
             let is_current = refreshed.await;
             if !is_current {
-                keys.record_unknown_key(Instant::now());
+                keys.record_unknown_key(monotonic_time());
             }
             is_current
         })

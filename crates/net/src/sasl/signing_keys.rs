@@ -8,10 +8,10 @@ use raftsman_env::sync::Mutex;
 use raftsman_env::thread;
 use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_sasl::KeySet;
+use raftsman_types::{MonotonicTime, Recurrence, Streaks};
 use tokio::sync::{mpsc, watch};
 
 use crate::dial::{Provider, ProviderError};
-use crate::streak::Streak;
 
 /// The minimum time between two fetches of the signing keys. The limit is needed because anyone can trigger a fetch by
 /// sending a token signed with an unknown key.
@@ -61,7 +61,7 @@ pub(super) struct SigningKeys {
     last_fetch: watch::Receiver<Option<Instant>>,
     refetch: mpsc::Sender<()>,
     failure: SharedFailure,
-    unknown_keys: Mutex<Option<Streak>>,
+    unknown_keys: Mutex<Streaks<()>>,
 }
 
 impl SigningKeys {
@@ -92,17 +92,17 @@ impl SigningKeys {
             Err(error) => tracing::error!("the keys of {} will not be fetched again: {error}", source.provider),
         });
         started.map_err(|error| format!("no thread to fetch keys: {error}"))?;
-        Ok(SigningKeys { current, last_fetch, refetch, failure, unknown_keys: Mutex::default() })
+        Ok(SigningKeys { current, last_fetch, refetch, failure, unknown_keys: Mutex::new(Streaks::new(1)) })
     }
 
-    pub fn failure(&self, now: Instant) -> Option<KeyFailure> {
-        let rejects_tokens = self.unknown_keys.lock().is_some_and(|streak| streak.lasting(now).is_some());
+    pub fn failure(&self, now: MonotonicTime) -> Option<KeyFailure> {
+        let rejects_tokens = self.unknown_keys.lock().lasting(now).next().is_some();
         Some(KeyFailure { rejects_tokens, ..self.failure.lock().clone()? })
     }
 
     /// Records that a client was rejected because its token's key is unknown.
-    pub fn record_unknown_key(&self, now: Instant) {
-        self.unknown_keys.lock().get_or_insert(Streak::new(now)).record(now);
+    pub fn record_unknown_key(&self, now: MonotonicTime) {
+        self.unknown_keys.lock().record(now, Recurrence::RETRIES, (), ());
     }
 
     pub fn current(&self) -> Option<Arc<KeySet>> {
@@ -173,14 +173,14 @@ mod tests {
     #[test]
     fn a_failure_rejects_tokens_only_while_unknown_keys_keep_arriving() {
         let since = Instant::now();
-        let at = |seconds| since + Duration::from_secs(seconds);
+        let at = |seconds: u64| MonotonicTime::from_millis(1000 * seconds);
         let failure = KeyFailure { error: String::new(), is_pending: false, since, rejects_tokens: false };
         let keys = SigningKeys {
             current: watch::channel(None).1,
             last_fetch: watch::channel(None).1,
             refetch: mpsc::channel(1).0,
             failure: Arc::new(Mutex::new(Some(failure))),
-            unknown_keys: Mutex::default(),
+            unknown_keys: Mutex::new(Streaks::new(1)),
         };
         for (now, expected) in [(0, false), (10, false), (20, true), (60, false)] {
             keys.record_unknown_key(at(now));

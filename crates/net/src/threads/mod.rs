@@ -105,7 +105,7 @@ impl NetworkThreads {
 
     /// The limits that keep rejecting or delaying new connections, sorted by listener and limit.
     pub fn shortages(&self) -> Vec<Shortage> {
-        self.shared.limits.shortages.lasting(Instant::now())
+        self.shared.limits.shortages.lasting(crate::monotonic_time())
     }
 
     pub fn connection_usage(&self) -> Vec<ConnectionUsage> {

@@ -6,10 +6,10 @@ use std::io;
 use std::sync::Arc;
 
 use raftsman_env::runtime::BoxFuture;
-use raftsman_env::time::Instant;
 use raftsman_types::{Caller, Principal};
 
 use crate::certificate_failures::CertificateRejected;
+use crate::clock::monotonic_time;
 use crate::connection::frame_reader::FrameError;
 use crate::connection::grpc::{GrpcService, serve_grpc};
 use crate::connection::identity::Identity;
@@ -118,7 +118,7 @@ pub(super) async fn serve(accepted: Accepted, sockets: Arc<OpenSockets>, shared:
         let Some(deadline) = deadline else { return std::future::pending().await };
         Box::pin(deadline.passed(allowed)).await
     };
-    let admission = Admission { takes_http2: listener.http2.is_some(), brokers_only: place.is_for_brokers() };
+    let admission = Admission { takes_http2: listener.http2.is_some(), is_reserved: place.is_reserved() };
     let serving = async {
         let (stream, identity) = Box::pin(begin(stream, &peer, &listener, pending)).await?;
         Ok(Connection::new(stream, identity, &peer, shared.clone(), admission).serve().await)
@@ -225,7 +225,7 @@ fn failed_handshake(error: io::Error, peer: &Peer, metrics: &ListenerMetrics) ->
         return End::Io(error);
     }
     if let Some(CertificateRejected(reason)) = error.get_ref().and_then(|error| error.downcast_ref()) {
-        metrics.certificate_failures.record(Instant::now(), peer.address.ip(), reason);
+        metrics.certificate_failures.record(monotonic_time(), peer.address.ip(), reason);
     }
     metrics.failed_handshakes.add(1);
     End::Handshake(error)

@@ -7,7 +7,10 @@ use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Wri
 
 /// API 32040, version 0.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct DescribeClientsRequest {}
+pub struct DescribeClientsRequest {
+    /// Version 0, tag 0.
+    pub client_ids: Vec<Str>,
+}
 
 impl Message for DescribeClientsRequest {
     const NAME: &'static str = "DescribeClientsRequest";
@@ -15,14 +18,25 @@ impl Message for DescribeClientsRequest {
 
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
-        let value = Self {};
-        r.skip_tagged_fields()?;
+        let mut value = Self { client_ids: Vec::new() };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.client_ids = r.array(true, 1, |r| r.string(true))?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
     fn encode(&self, w: &mut Writer, version: i16) -> Result<(), EncodeError> {
         check_encode_version::<Self>(version)?;
-        w.uvarint(0);
+        let has_client_ids = !self.client_ids.is_empty();
+        w.uvarint(u32::from(has_client_ids));
+        if has_client_ids {
+            w.tagged_field(0, |w| w.array(&self.client_ids, true, |w, value| w.string(value, true)))?;
+        }
         Ok(())
     }
 }
@@ -213,12 +227,31 @@ pub struct ClientTopic {
     pub rate: i64,
     /// Version 0.
     pub idle_ms: i64,
+    /// Version 0, tag 0.
+    pub is_from_start: bool,
+    /// Version 0, tag 1.
+    pub reading_ms: i64,
 }
 
 impl ClientTopic {
     fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
-        let value = Self { name: r.string(true)?, is_write: r.bool()?, rate: r.i64()?, idle_ms: r.i64()? };
-        r.skip_tagged_fields()?;
+        let mut value = Self {
+            name: r.string(true)?,
+            is_write: r.bool()?,
+            rate: r.i64()?,
+            idle_ms: r.i64()?,
+            is_from_start: false,
+            reading_ms: 0,
+        };
+        for _ in 0..r.tagged_field_count()? {
+            let (tag, end) = r.tagged_field()?;
+            match tag {
+                0 => value.is_from_start = r.bool()?,
+                1 => value.reading_ms = r.i64()?,
+                _ => r.skip_tagged_field(end)?,
+            }
+            r.end_tagged_field(tag, end)?;
+        }
         Ok(value)
     }
 
@@ -227,7 +260,21 @@ impl ClientTopic {
         w.bool(self.is_write);
         w.i64(self.rate);
         w.i64(self.idle_ms);
-        w.uvarint(0);
+        let has_is_from_start = self.is_from_start;
+        let has_reading_ms = self.reading_ms != 0;
+        w.uvarint(u32::from(has_is_from_start) + u32::from(has_reading_ms));
+        if has_is_from_start {
+            w.tagged_field(0, |w| {
+                w.bool(self.is_from_start);
+                Ok(())
+            })?;
+        }
+        if has_reading_ms {
+            w.tagged_field(1, |w| {
+                w.i64(self.reading_ms);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

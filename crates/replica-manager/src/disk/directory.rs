@@ -8,7 +8,7 @@ use raftsman_env::sync::Mutex;
 use raftsman_log::LogError;
 use raftsman_log::dir::{DirectoryError, LogDirectory};
 use raftsman_log::fs::IoThreads;
-use raftsman_types::{DirectoryId, LogLimiter, MonotonicTime, Offset, TopicPartition};
+use raftsman_types::{DirectoryId, MonotonicTime, Offset, TopicPartition};
 
 use crate::disk::flush_queue::{FlushEntry, FlushQueue};
 use crate::disk::generation::Generation;
@@ -32,7 +32,8 @@ pub(crate) trait DirectoryOwner: Sized {
     fn deletion_permit(&self) -> Option<DeletionPermit>;
     fn incident(&self, incident: Incident, example: impl FnOnce() -> String);
     fn replica_set_aside(&self, name: Option<TopicPartition>, reason: &'static str);
-    fn ran_out_of_files(&self);
+    /// This is not a disk failure, so the directory stays online and the operation may be retried.
+    fn ran_out_of_files(&self, error: &dyn std::fmt::Display);
     /// Reports the failed directory to the controller, and takes the directory's replicas offline on another thread.
     fn directory_failed(&self, directory: Arc<Directory<Self>>);
 }
@@ -78,15 +79,11 @@ pub(crate) struct Directory<O: DirectoryOwner> {
     pub replicas: AtomicUsize,
     owner: Weak<O>,
     space: DiskSpace,
-    /// Rate-limits the log message about too many open files.
-    open_files_log: Mutex<LogLimiter>,
     had_meta_properties: bool,
     offline: AtomicBool,
     cordoned: AtomicBool,
 }
 
-/// The interval between log lines about too many open files.
-const OPEN_FILES_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// The lower bound of [`Directory::max_logs_per_flush`], which applies if the open file limit is very low. A flush may
 /// sync the whole volume, which is too expensive to do for only a few logs.
 const MIN_FLUSHED_TOGETHER: usize = 16;
@@ -118,7 +115,6 @@ impl<O: DirectoryOwner> Directory<O> {
             replicas: AtomicUsize::new(0),
             owner: Arc::downgrade(owner),
             space: DiskSpace::new(owner.config().reserved_bytes),
-            open_files_log: Mutex::new(LogLimiter::new(1, OPEN_FILES_LOG_INTERVAL)),
             offline: AtomicBool::new(false),
             cordoned: AtomicBool::new(false),
         }
@@ -222,7 +218,7 @@ impl<O: DirectoryOwner> Directory<O> {
         if error.is_out_of_space() {
             self.out_of_space();
         } else if error.is_out_of_files() {
-            self.out_of_files(owner, error);
+            owner.ran_out_of_files(error);
         } else {
             self.fail(owner, error);
         }
@@ -270,19 +266,6 @@ impl<O: DirectoryOwner> Directory<O> {
         }
     }
 
-    /// Logs that a file could not be opened because the process has too many open files. This is not a disk failure, so
-    /// the directory stays online and the operation may be retried.
-    pub fn out_of_files(&self, owner: &O, error: &dyn std::fmt::Display) {
-        owner.ran_out_of_files();
-        if self.open_files_log.lock().admit(owner.now()).is_some() {
-            tracing::error!(
-                directory = %self.path.display(),
-                "too many files are open, so operations that need another one are rejected or postponed; raise the \
-                 process's limit of open files: {error}"
-            );
-        }
-    }
-
     /// Returns how many logs may be flushed together. The open file limit bounds this number, because each log keeps
     /// its files open until all the logs are synced.
     pub fn max_logs_per_flush(&self) -> usize {
@@ -294,7 +277,7 @@ impl<O: DirectoryOwner> Directory<O> {
     /// open, or only a read has failed.
     pub fn log_failed(self: &Arc<Self>, owner: &O, error: &LogError) {
         if error.is_out_of_files() {
-            self.out_of_files(owner, error);
+            owner.ran_out_of_files(error);
         } else if error.is_out_of_space() {
             tracing::debug!(directory = %self.path.display(), "postponed until the disk has space: {error}");
             self.out_of_space();

@@ -13,7 +13,9 @@ impl ReplicaManager {
     pub fn conditions(&self) -> Vec<Condition> {
         let core = &self.inner.core;
         let mut conditions = disks::full_and_failed(&self.inner);
-        conditions.extend(retries::describe(core, &core.image(), core.now(), &core.troubles));
+        let image = &core.image();
+        conditions.extend(retries::describe(core, image));
+        conditions.extend(core.events.conditions(core, image, core.now()));
         conditions
     }
 

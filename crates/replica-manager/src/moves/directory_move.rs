@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use raftsman_types::{DirectoryId, MonotonicTime};
 
-use crate::disk::MAX_COLD_READS;
-use crate::disk::recorded_directory;
+use crate::disk::{MAX_COLD_READS, recorded_directory};
 use crate::moves::{Moves, ReplacedLog};
 use crate::partition::core::{Core, Directories, Directory};
 use crate::partition::{CopyError, CopyRead, LogVersion, Partition};
@@ -93,7 +92,7 @@ impl DirectoryMove {
         match wait {
             Ok(wait) => MoveProgress::Next(core.now() + wait),
             Err(error) if error.is_out_of_files() => {
-                self.copy.directory().out_of_files(core, &error);
+                core.ran_out_of_files(&error);
                 MoveProgress::Next(core.now() + OUT_OF_FILES)
             }
             Err(error) => {
@@ -234,7 +233,7 @@ impl DirectoryMove {
         let to = self.replica.directory();
         match to.files.sync_names() {
             Err(error) if error.is_out_of_files() => {
-                to.out_of_files(core, &error);
+                core.ran_out_of_files(&error);
                 return false;
             }
             Err(error) => {

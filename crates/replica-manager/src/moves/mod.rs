@@ -16,11 +16,11 @@ use raftsman_env::sync::{Condvar, Mutex};
 use raftsman_log::LogError;
 use raftsman_types::{DirectoryId, MonotonicTime, TopicIdPartition, TopicPartition};
 
+use crate::conditions::events::Event;
 use crate::disk::recorded_directory;
 use crate::moves::directory_move::{DirectoryMove, MoveProgress};
 use crate::partition::core::{Core, Directories, Directory};
 use crate::partition::{CopyError, Partition};
-use crate::troubles::Trouble;
 
 /// The most log directory choices (AlterReplicaLogDirs) that are remembered for replicas not yet on this broker.
 const MAX_CHOSEN: usize = 100_000;
@@ -221,7 +221,7 @@ impl Moves {
                     "the replica does not move to another log directory and stays in its own: {reason}"
                 );
                 let detail = format!("to {}: {reason}", to.path.display());
-                core.troubles.record(core.now(), Trouble::MoveFailed, Some(replica.at), detail);
+                core.events.record(core.now(), Event::MoveFailed, replica.at, detail);
                 if let CopyError::Target(LogError::Storage(storage)) = error
                     && !storage.is_transient()
                     && !storage.is_corruption()

@@ -158,7 +158,7 @@ impl Partition {
                 self.directory().disk_full_error()
             }
             Log::Storage(error) if error.is_out_of_files() => {
-                self.directory().out_of_files(&self.core, &error);
+                self.core.ran_out_of_files(&error);
                 AppendError::TooManyOpenFiles
             }
             Log::Storage(_) => {

@@ -236,9 +236,7 @@ impl Partition {
             CompactionError::Corrupt { path, offset, .. } => {
                 self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
             }
-            CompactionError::Storage(error) if error.is_out_of_files() => {
-                self.directory().out_of_files(&self.core, error)
-            }
+            CompactionError::Storage(error) if error.is_out_of_files() => self.core.ran_out_of_files(error),
             CompactionError::Storage(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot compact the log while the disk is full: {error}");
             }

@@ -2,12 +2,15 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use raftsman_conditions::{Failures, Operation, Subject};
 use raftsman_env::sync::{Condvar, Mutex, RwLock};
 use raftsman_env::time::Instant;
 use raftsman_metadata::{BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::activity::Activity;
+use crate::conditions::events::Events;
+use crate::conditions::retries::OPEN_FILE;
 use crate::contact::catch_up::CatchUp;
 use crate::contact::heartbeats::{Contact, HeartbeatOutcome};
 use crate::contact::job_guard::JobGuard;
@@ -26,7 +29,6 @@ use crate::subscriptions::follower_streams::FollowerStreams;
 use crate::subscriptions::replica::{StreamOwner, TicksStreams};
 use crate::subscriptions::{fetch_stream, send_stream};
 use crate::throttle::Throttle;
-use crate::troubles::{Trouble, Troubles};
 use crate::{Clock, ReplicaConfig};
 
 pub(crate) type Directories = crate::disk::directories::Directories<Core>;
@@ -48,7 +50,8 @@ pub(crate) struct Core {
     pub credit: Arc<CreditBudget>,
     pub metrics: ReplicaMetrics,
     pub incidents: Incidents,
-    pub troubles: Troubles,
+    pub failures: Failures,
+    pub events: Events,
     /// When the running housekeeping last made progress, or `None` between its runs.
     pub housekeeping_progress: Mutex<Option<MonotonicTime>>,
     pub findings: Findings,
@@ -84,7 +87,8 @@ impl Core {
             followers: FollowerStreams::new(),
             metrics: ReplicaMetrics::default(),
             incidents: Incidents::default(),
-            troubles: Troubles::default(),
+            failures: Failures::default(),
+            events: Events::default(),
             housekeeping_progress: Mutex::default(),
             findings: Findings::default(),
             object_findings: Findings::default(),
@@ -196,12 +200,25 @@ impl Core {
     }
 
     fn count_incident(&self, at: Option<TopicIdPartition>, incident: Incident, example: impl FnOnce() -> String) {
-        if let Some(trouble) = incident.trouble() {
-            self.troubles.record(self.now(), trouble, at, String::new());
+        if let Some((event, at)) = incident.event().zip(at) {
+            self.events.record(self.now(), event, at, String::new());
         }
         if self.incidents.count(self.now(), at, incident, example) {
             self.housekeeping.wake();
         }
+    }
+
+    pub fn failed(&self, operation: &'static Operation, subject: Subject, cause: &dyn std::fmt::Display) {
+        let now = self.now();
+        self.failures.failed(now..now, operation, subject, cause);
+    }
+
+    pub fn ran_out_of_files(&self, error: &dyn std::fmt::Display) {
+        self.failed(&OPEN_FILE, Subject::Node, error);
+    }
+
+    pub fn succeeded(&self, operation: &Operation, subject: &Subject) {
+        self.failures.succeeded(self.now(), operation, subject);
     }
 
     /// Logs a broken replication stream to or from `broker`. If either broker is stopping or fenced, the loss is
@@ -249,11 +266,11 @@ impl DirectoryOwner for Core {
     }
 
     fn replica_set_aside(&self, name: Option<TopicPartition>, reason: &'static str) {
-        self.troubles.record_named(Core::now(self), Trouble::SetAside(reason), name);
+        self.events.record_set_aside(Core::now(self), reason, name);
     }
 
-    fn ran_out_of_files(&self) {
-        self.troubles.record(Core::now(self), Trouble::OutOfFiles, None, String::new());
+    fn ran_out_of_files(&self, error: &dyn std::fmt::Display) {
+        Core::ran_out_of_files(self, error);
     }
 
     fn directory_failed(&self, directory: Arc<Directory>) {

@@ -345,7 +345,7 @@ impl Partition {
                         FollowerEvent::DiskFull
                     }
                     false => {
-                        self.directory().out_of_files(&self.core, &error);
+                        self.core.ran_out_of_files(&error);
                         FollowerEvent::AppendRejected
                     }
                 };
@@ -372,7 +372,7 @@ impl Partition {
             // The truncation ran out of file descriptors and left the log unchanged. The follower subscribes again
             // later and the leader reports the divergence again, which retries the truncation.
             Err(error) if error.is_out_of_files() => {
-                self.directory().out_of_files(&self.core, &error);
+                self.core.ran_out_of_files(&error);
                 return smallvec![FollowerEvent::AppendRejected];
             }
             // The truncation failed on a full disk and left the log unchanged. Once the disk has space, the follower

@@ -1,16 +1,16 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use raftsman_conditions::Subject;
 use raftsman_env::sync::Mutex;
 use raftsman_replication::{IsrProposal, IsrResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 use tokio::sync::Notify;
 
+use crate::conditions::retries::CHANGE_ISR;
 use crate::contact::link::{IsrChange, IsrChangeFailure, IsrChangeResult};
-use crate::incidents::Incident;
 use crate::partition::Partition;
 use crate::partition::core::Core;
-use crate::troubles::Trouble;
 
 /// The maximum number of ISR changes per AlterPartition request, so that they fit into one metadata log entry.
 const MAX_BATCH: usize = 1000;
@@ -58,13 +58,11 @@ impl IsrBatch {
         match response {
             Ok(results) => deliver(self.0, &results),
             Err(failure) => {
-                let incident = Incident::IsrChangeUnconfirmed(failure.to_string());
                 let response = match failure {
                     IsrChangeFailure::NotTaken(_) => IsrResponse::NotTaken,
                     IsrChangeFailure::Unknown(_) => IsrResponse::Unknown,
                 };
                 for (partition, proposal) in self.0 {
-                    partition.incident(incident.clone());
                     partition.on_isr_response(proposal.leader_epoch, proposal.partition_epoch, response);
                 }
             }
@@ -82,10 +80,8 @@ pub(crate) async fn drive(core: Arc<Core>) {
         let began = core.now();
         let response = core.link.alter_partition(batch.changes()).await;
         match &response {
-            Ok(_) => core.troubles.clear(Trouble::IsrChangeFailed, None),
-            Err(why) => {
-                core.troubles.record_attempt(began..core.now(), Trouble::IsrChangeFailed, None, why.to_string())
-            }
+            Ok(_) => core.succeeded(&CHANGE_ISR, &Subject::Node),
+            Err(why) => core.failures.failed(began..core.now(), &CHANGE_ISR, Subject::Node, why),
         }
         batch.on_response(response);
     }

@@ -2,13 +2,14 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_conditions::Subject;
 use raftsman_log::Log;
 use raftsman_replication::{
     FollowerEvent, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
     LeadershipView, SubscribeRequest, SubscriptionKey,
 };
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch};
+use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset, PartitionEpoch, TopicPartition};
 use tokio::sync::oneshot;
 
 use super::{Availability, LeaderRole, Partition, ReplicaState, Role};
@@ -285,6 +286,10 @@ impl Partition {
     /// The name for log lines: `<topic>-<partition>`.
     pub fn name(&self) -> String {
         format!("{}-{}", self.topic, self.at.partition)
+    }
+
+    pub fn subject(&self) -> Subject {
+        Subject::Partition(TopicPartition { topic: self.topic.clone(), partition: self.at.partition })
     }
 }
 

@@ -222,7 +222,7 @@ impl Partition {
             ReadError::OutOfRange { start, end, .. } => FetchError::OffsetOutOfRange { start: *start, end: *end },
             ReadError::Corrupt { .. } => FetchError::Corrupt,
             ReadError::Storage(error) if error.is_out_of_files() => {
-                self.directory().out_of_files(&self.core, error);
+                self.core.ran_out_of_files(error);
                 FetchError::TooManyOpenFiles
             }
             ReadError::Storage(error) if error.is_corruption() => {

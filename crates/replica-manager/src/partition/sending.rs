@@ -12,8 +12,8 @@ use raftsman_types::{BrokerId, MonotonicTime, Offset, TopicIdPartition};
 
 use super::leading::producers_for;
 use super::{LeaderRole, Partition, Role};
+use crate::conditions::events::Event;
 use crate::subscriptions::replica::{FollowerRead, FollowerRecords, SendDelay, StreamedReplica};
-use crate::troubles::Trouble;
 
 /// How much may be sent to a follower now.
 struct SendLimit {
@@ -164,7 +164,7 @@ impl Partition {
         };
         match own.min(of_follower) {
             0 => {
-                self.core.troubles.record(now, Trouble::Throttled(read.key.broker), Some(self.at), String::new());
+                self.core.events.record(now, Event::Throttled(read.key.broker), self.at, String::new());
                 Err(SendDelay::Throttled)
             }
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),

@@ -1,11 +1,12 @@
 //! Deletes the objects of permanently deleted topics. Only the key prefixes in `MetadataImage::abandoned_prefixes` are
 //! deleted. Objects are never deleted merely because their topic id is unknown.
 
+use raftsman_conditions::Subject;
 use raftsman_tiering::{Bucket, BucketError, ObjectPrefix};
 use raftsman_types::TopicId;
 
+use crate::conditions::retries::PURGE_REMOTE;
 use crate::partition::core::Core;
-use crate::troubles::Trouble;
 
 /// The maximum number of key prefixes emptied in one call, so that progress is reported to the controller early.
 const MAX_PREFIXES_PER_CALL: usize = 100;
@@ -41,14 +42,13 @@ pub(crate) async fn empty_abandoned_prefixes(core: &Core) -> Vec<TopicId> {
         match outcome {
             Ok(objects) => tracing::info!(%topic_id, objects, "removed a deleted topic from object storage"),
             Err(error) => {
-                tracing::warn!(%topic_id, "a deleted topic stays in object storage until the next attempt: {error}");
-                core.troubles.record(core.now(), Trouble::PurgeFailed, None, error.to_string());
+                core.failed(&PURGE_REMOTE, Subject::Node, &error);
                 return emptied;
             }
         }
         emptied.push(topic_id);
     }
-    core.troubles.clear(Trouble::PurgeFailed, None);
+    core.succeeded(&PURGE_REMOTE, &Subject::Node);
     emptied
 }
 

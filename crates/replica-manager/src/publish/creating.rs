@@ -78,7 +78,7 @@ impl Publisher<'_> {
                 None
             }
             Err(error) if error.is_out_of_files() => {
-                directory.out_of_files(core, &error);
+                core.ran_out_of_files(&error);
                 self.replicas.pending.insert(at);
                 None
             }
@@ -120,7 +120,7 @@ impl Publisher<'_> {
         }
         if let Err(error) = directory.files.check_case(path) {
             if error.is_out_of_files() {
-                directory.out_of_files(&self.replicas.core, &error);
+                self.replicas.core.ran_out_of_files(&error);
                 self.replicas.pending.insert(at);
             } else {
                 tracing::error!("cannot create a replica: {error}");

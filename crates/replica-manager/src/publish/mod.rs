@@ -27,6 +27,7 @@ use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, TopicIdPartition};
 
 use crate::bookkeeping::publishing::{Inspection, PublishState};
 use crate::bookkeeping::watched_peers::unrelated;
+use crate::conditions::events::Event;
 use crate::disk::recorded_directory;
 use crate::incidents::{Incident, REPLICA_UNCONFIRMED};
 use crate::publish::isr_changes::report_isr_changes;
@@ -36,7 +37,6 @@ use crate::settings::CurrentImage;
 use crate::startup::absent::find_absent;
 use crate::startup::leftover_copies::resolve_copies;
 use crate::subscriptions::fetch_state::LeaderAddress;
-use crate::troubles::Trouble;
 
 /// Holds the `publishing` lock. Replicas are added, removed and given their roles only under this lock.
 pub(crate) struct Publisher<'a> {
@@ -199,7 +199,7 @@ impl Publisher<'_> {
         match state.leader {
             Some(leader) if leader == me => {
                 if state.recovery_state == RecoveryState::Recovering {
-                    core.troubles.record(core.now(), Trouble::ElectedUncleanly, Some(at), String::new());
+                    core.events.record(core.now(), Event::ElectedUncleanly, at, String::new());
                 }
                 if !partition.lead(view(topic, state, image)) {
                     self.replicas.pending.insert(at);

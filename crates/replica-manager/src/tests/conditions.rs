@@ -6,17 +6,18 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use raftsman_conditions::Subject;
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_metadata::{ConfigResource, MetadataRecord, RecoveryState};
-use raftsman_types::WallTime;
+use raftsman_types::{TopicPartition, WallTime};
 
 use super::cluster::AT;
 use super::moving_directories::broker::Broker;
 use crate::ReplicaManager;
+use crate::conditions::retries::{CHANGE_ISR, OPEN_FILE, READ_REMOTE};
 use crate::disk::removals::Removal;
 use crate::disk::watch::FlushKind;
-use crate::troubles::Trouble;
 
 /// A line `KIND: MESSAGE` for each of the broker's conditions.
 pub(super) fn reported(manager: &ReplicaManager) -> String {
@@ -43,20 +44,21 @@ fn a_hung_sync_is_reported_without_heartbeats() {
 
 #[test]
 fn retried_operations_are_reported_only_while_they_keep_failing() {
-    for (trouble, at, kind) in [
-        (Trouble::OutOfFiles, None, "log-files-exhausted"),
-        (Trouble::IsrChangeFailed, None, "isr-unconfirmed"),
-        (Trouble::RemoteReadFailed, Some(AT), "remote-reads-failing"),
+    let partition = Subject::Partition(TopicPartition { topic: "orders".into(), partition: AT.partition });
+    for (operation, subject, kind) in [
+        (&OPEN_FILE, Subject::Node, "log-files-exhausted"),
+        (&CHANGE_ISR, Subject::Node, "isr-unconfirmed"),
+        (&READ_REMOTE, partition, "remote-reads-failing"),
     ] {
         let broker = Broker::start();
         let core = broker.replicas.manager().core();
         let fail_for = |seconds| {
-            core.troubles.record(core.now(), trouble, at, "why".to_owned());
+            core.failed(operation, subject.clone(), &"why");
             after(&broker, seconds)
         };
         assert_eq!([fail_for(4), fail_for(6)], ["", ""]);
         fail_for(5);
-        assert!(fail_for(1).starts_with(kind), "{trouble:?}");
+        assert!(fail_for(1).starts_with(kind), "{operation:?}");
         assert_eq!(after(&broker, 9), "");
     }
 }
@@ -108,7 +110,7 @@ fn a_failed_removal_is_reported_until_a_retry_succeeds() {
     replica.remove_files_due_by(WallTime(i64::MAX));
     broker.replicas.remove_files();
     for _ in 0..3 {
-        assert!(after(&broker, 500).starts_with("retention-failing: node 1 could not remove deleted segments"));
+        assert!(after(&broker, 500).starts_with("retention-failing: node 1 cannot remove deleted segments"));
         broker.replicas.remove_files();
     }
     broker.fs.disarm();

@@ -8,8 +8,7 @@ use raftsman_types::BrokerId;
 
 use super::cluster::{AT, Cluster, await_condition, batch};
 use super::conditions::reported;
-use crate::conditions::retries;
-use crate::troubles::Trouble;
+use crate::conditions::events::{Event, Events};
 use crate::{Acks, AppendOrigin};
 
 const SIDES: [ThrottledSide; 2] = [ThrottledSide::Leader, ThrottledSide::Follower];
@@ -102,14 +101,16 @@ fn a_replica_removed_from_the_list_is_no_longer_throttled() {
 /// What the leader reports once it has held back records from broker 3 for a while.
 fn held_back(cluster: &Cluster) -> String {
     let core = cluster.manager(1).core();
-    let trouble = Trouble::Throttled(BrokerId(3));
-    let repeats = |streak: &crate::troubles::Streak| streak.last.since(streak.since) > Duration::from_millis(250);
-    let is_held = || core.troubles.current(core.now()).get(&trouble).is_some_and(|streaks| repeats(&streaks[0].1));
+    let event = Event::Throttled(BrokerId(3));
+    let is_held = || {
+        let streaks = core.events.of_partitions.lock();
+        streaks.get(core.now(), &(event, AT)).is_some_and(|it| it.last.since(it.since) > Duration::from_millis(250))
+    };
     await_condition("the leader keeps holding back records", is_held);
     let later = core.now() + Duration::from_secs(6);
-    let report = crate::troubles::Troubles::default();
-    [core.now(), later].into_iter().for_each(|now| report.record(now, trouble, Some(AT), String::new()));
-    let conditions = retries::describe(core, &cluster.controller.image(), later, &report);
+    let events = Events::default();
+    [core.now(), later].into_iter().for_each(|now| events.record(now, event, AT, String::new()));
+    let conditions = events.conditions(core, &cluster.controller.image(), later);
     Vec::from_iter(conditions.into_iter().map(|condition| condition.message)).concat()
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::HANDSHAKES_FAILING;
-use raftsman_env::time::Instant;
 use raftsman_net::{CertificateFailure, NetworkMetrics};
 use raftsman_types::listed;
 
@@ -13,7 +12,7 @@ const MAX_NAMED_ADDRESSES: usize = 5;
 const MAX_REASONS: usize = 5;
 
 pub(crate) fn conditions(node: i32, metrics: &NetworkMetrics) -> Vec<Condition> {
-    let now = Instant::now();
+    let now = raftsman_net::monotonic_time();
     let listeners = metrics.listeners();
     listeners.iter().flat_map(|(name, it)| of_listener(node, name, &it.certificate_failures.lasting(now))).collect()
 }

@@ -150,6 +150,7 @@ pub(crate) fn controller_config(
         // The metadata directory has been prepared, so its id is known.
         directory_id: directories.directory_id(&config.metadata_log_dir).unwrap_or(DirectoryId::ZERO),
         earlier_life: directories.earlier_life(),
+        reclaim: None,
         settings_file: settings.file().map(Path::to_owned),
         session_timeout_ms: settings.number(node::BROKER_SESSION_TIMEOUT_MS)?,
         defaults: ClusterSettings {

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use raftsman_conditions::Subject;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use raftsman_settings::{Setting, node, topic};
@@ -7,6 +8,7 @@ use raftsman_types::Caller;
 
 use super::forward::ask;
 use crate::api::BrokerState;
+use crate::conditions::operations::AUTO_CREATE;
 use crate::config::BrokerConfig;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::raise_defaults;
@@ -25,9 +27,7 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
     let request = CreateTopicsRequest { topics, ..Default::default() };
     let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let log_failure = |cause: &str| {
-        if crate::retry_log::is_new("creating topics", &cause) {
-            tracing::warn!(topics = ?names, "auto-creation of topics failed: {cause}");
-        }
+        state.config.conditions.failed(&AUTO_CREATE, Subject::Name(raftsman_types::listed(names, 3)), &cause)
     };
     let response = match asked {
         Ok(Ok(response)) => response,

@@ -16,6 +16,7 @@ use raftsman_settings::topic::MIN_INSYNC_REPLICAS;
 
 use super::late_brokers::{REPLICAS, ask_controller, check, retry};
 use crate::api::BrokerState;
+use crate::conditions::operations::RAISE_MIN_ISR;
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 
 pub(crate) async fn raise_min_isr_of_grown_topics(state: Arc<BrokerState>) {
@@ -32,7 +33,7 @@ async fn watch_topic(state: &BrokerState, name: &'static str) {
     while images.wait_for(|image| has_all_replicas(image, name) == Some(false)).await.is_ok()
         && images.wait_for(|image| has_all_replicas(image, name) == Some(true)).await.is_ok()
     {
-        retry(state, "raise min.insync.replicas of", name, || raise_min_isr(state, name)).await;
+        retry(state, &RAISE_MIN_ISR, name, || raise_min_isr(state, name)).await;
     }
 }
 

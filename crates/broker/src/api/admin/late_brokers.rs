@@ -7,8 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use raftsman_conditions::Condition;
-use raftsman_conditions::table::TASK_FAILING;
+use raftsman_conditions::{Operation, Subject};
 use raftsman_env::time::sleep;
 use raftsman_metadata::{BrokerRegistration, DEFAULT_REPLICATION_FACTOR, MetadataImage};
 use raftsman_protocol::Str;
@@ -20,13 +19,12 @@ use raftsman_types::{BrokerId, Caller};
 use super::auto_topics::{CREATE_TIMEOUT, new_topic};
 use super::forward::{Forwarded, ask};
 use crate::api::BrokerState;
+use crate::conditions::operations::ADD_REPLICAS;
 use crate::coordinator::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replication_defaults::raise_defaults;
 
 pub(super) const REPLICAS: usize = DEFAULT_REPLICATION_FACTOR;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a change may keep failing before the failure is reported. Shorter failures are normal while nodes restart.
-const FAILURE_GRACE: Duration = Duration::from_secs(60);
 
 pub(crate) async fn replicate_to_late_brokers(state: Arc<BrokerState>) {
     let mut images = state.metadata.subscribe();
@@ -48,24 +46,20 @@ async fn raise_topic(state: &BrokerState, name: &str) {
     while candidates(&state.metadata.load()).count() < REPLICAS && images.changed().await.is_ok() {}
     // A request to create the topic with fewer replicas may still be in flight.
     sleep(CREATE_TIMEOUT).await;
-    retry(state, "add replicas to", name, || add_replicas(state, name)).await;
+    retry(state, &ADD_REPLICAS, name, || add_replicas(state, name)).await;
 }
 
-/// Repeats a `change` of the internal topic `name` until it succeeds, and reports its failures.
-pub(super) async fn retry<F>(state: &BrokerState, change: &str, name: &str, attempt: impl Fn() -> F)
+/// Repeats a change of the internal topic `name` until it succeeds, and reports its failures.
+pub(super) async fn retry<F>(state: &BrokerState, change: &'static Operation, name: &str, attempt: impl Fn() -> F)
 where
     F: Future<Output = Result<(), String>>,
 {
-    let subject = format!("{change} {name}");
+    let subject = Subject::Name(name.to_owned());
     while let Err(cause) = attempt().await {
-        if crate::retry_log::is_new(change, &cause) {
-            tracing::warn!(topic = name, "cannot {change} an internal topic yet: {cause}");
-        }
-        let message = format!("broker {} cannot {subject}: {cause}", state.config.node_id);
-        state.config.conditions.raise_after(FAILURE_GRACE, &subject, Condition::new(&TASK_FAILING, message));
+        state.config.conditions.failed(change, subject.clone(), &cause);
         sleep(RETRY_INTERVAL).await;
     }
-    state.config.conditions.clear(&TASK_FAILING, &subject);
+    state.config.conditions.succeeded(change, &subject);
 }
 
 async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {

@@ -1,6 +1,7 @@
 //! DescribeClients: who uses this broker. The caller sees only the topics and groups that it may describe.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use raftsman_metadata::{MetadataImage, ResourceType};
 use raftsman_protocol::Str;
@@ -20,11 +21,17 @@ rejectable!(DescribeClientsRequest, Cluster, DescribeClientsResponse {});
 
 pub async fn handle(
     ctx: &Context,
-    _request: DescribeClientsRequest,
+    request: DescribeClientsRequest,
     _version: i16,
 ) -> Result<DescribeClientsResponse, CloseReason> {
     let (now, image) = (ctx.state.clients.now(), ctx.state.metadata.load());
+    let wanted = BTreeSet::from_iter(request.client_ids.iter().map(Str::as_str));
     let mut all = Vec::from_iter(ctx.state.clients.summarize(now));
+    all.retain(|(identity, _)| {
+        // Selecting by a masked ID would reveal it.
+        let is_visible = || masked(&identity.client_id, |it| ctx.permits(Operation::Describe, it)).is_none();
+        wanted.is_empty() || wanted.contains(&*identity.client_id) && is_visible()
+    });
     let omitted = all.len().saturating_sub(MAX_CLIENTS);
     if omitted > 0 {
         all.sort_by_key(|(_, ClientSummary { activity: it, .. })| {
@@ -53,6 +60,8 @@ fn describe(
             is_write: used.direction == Direction::Write,
             rate: used.bytes.per_second(now).ceil() as i64,
             idle_ms: age_ms(used.last_used, now),
+            is_from_start: used.is_from_start,
+            reading_ms: used.reading_time.as_millis().try_into().unwrap_or(i64::MAX),
         })
     });
     let groups = activity.groups.iter().filter(|group| ctx.permits(Operation::Describe, Resource::Group(group)));

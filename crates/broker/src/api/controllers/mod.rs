@@ -10,14 +10,14 @@ mod node;
 use std::sync::Arc;
 
 use bytes::Bytes;
+pub use node::ControllerNode;
 use raftsman_net::{ConnectionDispatcher, Dispatched, Dispatcher, Peer};
 use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::Caller;
 
 use super::registry::{Api, Call, api, reject_version};
-use super::{CloseReason, Context, admin, cluster, security};
+use super::{CloseReason, Context, admin, cluster, response_memory, security};
 use crate::quotas::CallerQuotas;
-pub use node::ControllerNode;
 
 /// All APIs that controllers serve.
 pub(super) static APIS: &[Api<ControllerNode>] = admin::with_forwarded![
@@ -93,6 +93,9 @@ impl ConnectionDispatcher for ClientConnection {
             state: self.node.clone(),
         });
         let call = Call { body, request_bytes, version, correlation_id: header.correlation_id };
-        Ok(Dispatched { response: (api.begin)(context, call), overlaps: api.overlaps })
+        Ok(Dispatched {
+            response: response_memory::serve(api, context, call, &self.node.responses),
+            overlaps: api.overlaps,
+        })
     }
 }

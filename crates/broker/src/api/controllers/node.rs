@@ -1,6 +1,7 @@
 use std::sync::{Arc, OnceLock};
 
 use raftsman_env::runtime::Handle;
+use raftsman_net::ResponseBudget;
 use raftsman_protocol::ApiKey;
 use raftsman_types::{BrokerId, IncarnationId, Uuid};
 
@@ -10,19 +11,29 @@ use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
 use crate::config::BrokerConfig;
 use crate::metrics::RequestMetrics;
 
+/// The budget for the responses that clients have not read yet.
+const RESPONSE_BYTES: usize = 16 << 20;
+
 /// The state that a controller needs to serve Kafka protocol requests.
 pub struct ControllerNode {
     config: BrokerConfig,
     metadata: MetadataCache,
     controller: OnceLock<ControllerClient>,
     requests: RequestMetrics,
+    pub(super) responses: Arc<ResponseBudget>,
 }
 
 impl ControllerNode {
     /// Creates the node. `metadata` must receive the images that the controller applies, and
     /// `config.controller_endpoints` must list this controller first.
     pub fn new(config: BrokerConfig, metadata: MetadataCache) -> ControllerNode {
-        ControllerNode { config, metadata, controller: OnceLock::new(), requests: RequestMetrics::default() }
+        ControllerNode {
+            config,
+            metadata,
+            controller: OnceLock::new(),
+            requests: RequestMetrics::default(),
+            responses: ResponseBudget::new(RESPONSE_BYTES),
+        }
     }
 
     /// Whether this controller has joined a cluster, which is the case once its metadata has a cluster id.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use futures::{StreamExt, stream};
+use raftsman_conditions::Subject;
 use raftsman_coordinator::share_partition::{AcquireRequest, Acquired, DeliveryRules};
 use raftsman_env::time::Instant;
 use raftsman_net::Reservation;
@@ -22,8 +23,8 @@ use super::acknowledging::{
 use super::{check_member, resolve};
 use crate::api::cluster::leader_hints::LeaderHints;
 use crate::api::fetch_memory::await_memory;
-use crate::api::internal_topics;
-use crate::api::{CloseReason, Context, HandlerResponse};
+use crate::api::{CloseReason, Context, HandlerResponse, internal_topics};
+use crate::conditions::operations::SPREAD_JOBS;
 use crate::share::{AcquiredBatches, FINAL, FIRST, PartitionFetch, SessionPartitions, ShareGroupSettings};
 use crate::steering::waits;
 
@@ -124,7 +125,7 @@ async fn fetch(
             }
         }
     }
-    let sent = results.iter().filter_map(|(at, result)| Some((at.topic_id, result.as_ref().ok()?.bytes())));
+    let sent = results.iter().filter_map(|(at, result)| Some((at.topic_id, result.as_ref().ok()?.bytes(), false)));
     ctx.note_reads(sent);
     let acknowledged = if let Some(stored) = stored { stored } else { await_stored(&applied).await };
     Ok(build_response(ctx, &settings, results, &acknowledged))
@@ -260,9 +261,12 @@ impl Fetch<'_> {
         if self.partitions.pace.is_overdue(Instant::now(), self.settings.limits.lock)
             && self.ctx.state.metadata.load().brokers.len() > 1
             && !self.ctx.library().fetches_in_turn
-            && crate::retry_log::is_new("buffering jobs", group)
         {
-            tracing::warn!(%group, member = %self.member, "a worker kept jobs for longer than the job timeout; it takes jobs from several brokers at a time, so jobs can wait for it while other workers are idle; set share.acquire.mode=record_limit in the worker");
+            let cause = format_args!(
+                "a worker of group {group} kept jobs for longer than the job timeout, because it takes jobs from several \
+                 brokers at a time; set share.acquire.mode=record_limit in the worker"
+            );
+            self.ctx.state.config.conditions.failed(&SPREAD_JOBS, Subject::Name(self.member.to_string()), &cause);
         }
     }
 

@@ -52,13 +52,13 @@ use raftsman_metadata::{
 };
 use raftsman_net::{ConnectionDispatcher, Dispatcher, Peer, Reply};
 use raftsman_protocol::{Request, RequestHeader, Str, decode_response, encode_request};
+use raftsman_replica_manager::{ReplicaConfig, ReplicaManager};
 use raftsman_types::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, Principal, ProducerId, TopicId, Uuid,
 };
 use tempfile::TempDir;
 
-use super::Registry;
-use super::{BrokerState, CloseReason, FetchSessions, topic_creator};
+use super::{BrokerState, CloseReason, FetchSessions, Registry, topic_creator};
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
 use crate::config::BrokerConfig;
 use crate::coordinator::{CoordinatorService, NewProducerId, ShareStateService, TransactionService};
@@ -67,7 +67,6 @@ use crate::peers::Peers;
 use crate::quotas::ClientQuotas;
 use crate::share::{DeadLetterTopics, ShareService};
 use crate::telemetry::ClientMetrics;
-use raftsman_replica_manager::{ReplicaConfig, ReplicaManager};
 
 pub(super) const ORDERS: TopicId = TopicId(Uuid([7; 16]));
 pub(super) const OFFSETS: TopicId = TopicId(Uuid([8; 16]));
@@ -120,11 +119,11 @@ impl TestBroker {
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
             CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), tokio());
-        let producer_ids = Arc::new(ProducerIds::new(controller.clone()));
+        let producer_ids = Arc::new(ProducerIds::new(controller.clone(), config.conditions.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
         let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
         let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio());
-        let share = ShareService::new(&config.share, replicas.clone(), share_states.clone(), dead_letters, tokio());
+        let share = ShareService::new(&config, replicas.clone(), share_states.clone(), dead_letters, tokio());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {

@@ -33,13 +33,8 @@ pub async fn handle(
     }
     match ctx.state.producer_ids.next().await {
         Ok(id) => Ok(InitProducerIdResponse { producer_id: id.0, producer_epoch: 0, ..Default::default() }),
-        Err(error) => {
-            if crate::retry_log::is_new("allocating producer IDs", &error) {
-                tracing::info!(client = %ctx.peer.address, "cannot allocate a producer id: {error}");
-            }
-            // Kafka returns the same retriable error while it waits for a block of ids.
-            Ok(rejected(ErrorCode::CoordinatorLoadInProgress))
-        }
+        // Kafka returns the same retriable error while it waits for a block of ids.
+        Err(_) => Ok(rejected(ErrorCode::CoordinatorLoadInProgress)),
     }
 }
 

@@ -2,9 +2,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::runtime::Handle;
-use raftsman_rpc::controller::{
-    AdministerReply, CreateTopics, ForwardReply, ForwardRequest, administer_request::Operation,
-};
+use raftsman_rpc::controller::administer_request::Operation;
+use raftsman_rpc::controller::{AdministerReply, CreateTopics, ForwardReply, ForwardRequest};
 use raftsman_types::{BrokerId, IncarnationId, ProducerId};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -140,7 +139,7 @@ async fn a_rejection_of_the_request_itself_is_final() {
 #[tokio::test]
 async fn producer_ids_come_in_blocks() {
     let controller = FakeController::start(Script::default());
-    let ids = ProducerIds::new(client(vec![controller.endpoint()]));
+    let ids = ProducerIds::new(client(vec![controller.endpoint()]), Default::default());
     for expected in [1000, 1001, 1002, 1000] {
         assert_eq!(ids.next().await, Ok(ProducerId(expected)), "a block of three, then the next");
     }

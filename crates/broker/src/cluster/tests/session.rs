@@ -5,6 +5,7 @@ use std::time::Duration;
 use raftsman_env::runtime::Handle;
 use raftsman_env::sync::Mutex;
 use raftsman_metadata::{Durability, Generations, LogReport, MetadataImage};
+use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas};
 use raftsman_rpc::controller::{BrokerHeartbeatReply, RegisterBrokerReply, RegisterBrokerRequest};
 use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId, ErrorCode, IncarnationId, TopicId, TopicIdPartition, Uuid};
 use tokio::sync::watch;
@@ -14,7 +15,6 @@ use crate::cluster::session::DuplicateRejections;
 use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, Registration, Session, SessionObserver, StatusSnapshot,
 };
-use raftsman_replica_manager::{HeartbeatOutcome, MissingReplicas};
 
 /// A controller session that runs without the rest of the broker.
 struct Running {
@@ -108,6 +108,7 @@ fn run(controller: &FakeController) -> Running {
         client,
         broker_status: broker_status.clone(),
         cache: cache.clone(),
+        conditions: Default::default(),
         registration: Registration {
             listeners: Vec::new(),
             inter_broker_listener: "PLAINTEXT".into(),

@@ -27,6 +27,7 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_protocol::messages::offset_fetch::OffsetFetchRequestGroup;
 use raftsman_protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use raftsman_records::{BatchBuilder, Compression, end_transaction_marker};
+use raftsman_replica_manager::{AppendError, TransactionMarker};
 use raftsman_types::{
     BrokerId, DirectoryId, ErrorCode, LeaderEpoch, ProducerEpoch, ProducerId, TopicId, TopicIdPartition, Uuid, WallTime,
 };
@@ -34,7 +35,6 @@ use raftsman_types::{
 use super::batches::Limits;
 use super::runtime::RuntimeConfig;
 use super::{CoordinatorService, OFFSETS_TOPIC, RequestContext, batches};
-use raftsman_replica_manager::{AppendError, TransactionMarker};
 
 const LIMITS: Limits = Limits { batch: 1 << 20, append: 1 << 30 };
 const ME: BrokerId = BrokerId(1);
@@ -64,8 +64,13 @@ impl Bench {
 
     fn waiting(log: FakeLog, config: CoordinatorConfig, response_timeout: Duration) -> Bench {
         let log = Arc::new(log);
-        let runtime =
-            RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch, budgets: Arc::default() };
+        let runtime = RuntimeConfig {
+            broker_id: ME,
+            response_timeout,
+            message_max_bytes: LIMITS.batch,
+            budgets: Arc::default(),
+            conditions: Default::default(),
+        };
         let service = CoordinatorService::over(log.clone(), config, runtime, no_responses(), Handle::current());
         Bench { log, service, image: Arc::default() }
     }

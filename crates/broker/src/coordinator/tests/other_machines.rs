@@ -18,6 +18,7 @@ fn lead<M: Machine<Config = (), Call = Str, CallResult = (Str, i32)>>(log: Arc<F
         response_timeout: Duration::from_secs(5),
         message_max_bytes: 1_000,
         budgets: Arc::default(),
+        conditions: Default::default(),
     };
     let runtime = Runtime::<M>::new(Handle::current(), Arc::new(dial), log, (), config, Arc::new(SystemClock::start()));
     raftsman_env::task::spawn(crate::coordinator::timer::run(Arc::downgrade(&runtime)));

@@ -5,8 +5,7 @@ use raftsman_metadata::ConfigResource;
 use raftsman_replica_manager::SystemClock;
 
 use super::*;
-use crate::coordinator::runtime::CallSender;
-use crate::coordinator::runtime::Runtime;
+use crate::coordinator::runtime::{CallSender, Runtime};
 use crate::coordinator::{SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, is_readable, pruning};
 
 /// A log as Kafka writes it, for two share-partitions. Each has a snapshot and five updates, and each update
@@ -28,8 +27,13 @@ fn kafkas_log() -> Arc<FakeLog> {
 async fn lead(log: &Arc<FakeLog>, cleanup_policy: &str) -> Arc<Runtime<ShareState>> {
     let dial: Arc<CallSender<ShareState>> = Arc::new(|_, call| match call {});
     let response_timeout = Duration::from_secs(60);
-    let config =
-        RuntimeConfig { broker_id: ME, response_timeout, message_max_bytes: LIMITS.batch, budgets: Arc::default() };
+    let config = RuntimeConfig {
+        broker_id: ME,
+        response_timeout,
+        message_max_bytes: LIMITS.batch,
+        budgets: Arc::default(),
+        conditions: Default::default(),
+    };
     let runtime = Runtime::new(Handle::current(), dial, log.clone(), (), config, Arc::new(SystemClock::start()));
     let resource = ConfigResource::topic(SHARE_STATE_TOPIC);
     let records = vec![

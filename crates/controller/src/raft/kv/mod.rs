@@ -21,7 +21,7 @@ pub use memory_store::MemoryStore;
 #[cfg(test)]
 pub(super) use sealed::seal_pieces;
 pub(super) use sealed::{MAX_VALUE_BYTES, seal, seal_chunks, unseal, unseal_chunk};
-pub(super) use sled_store::SledStore;
+pub(super) use sled_store::{Presence, SledStore};
 
 /// One operation in a batch for [`MetaStore::write`].
 #[derive(Debug, Clone)]

@@ -1,13 +1,13 @@
 use std::fs::{self, File};
 use std::io;
 use std::ops::ControlFlow;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use raftsman_env::disk;
 use raftsman_env::sync::Mutex;
-use raftsman_env::thread;
 use raftsman_env::time::Instant;
+use raftsman_env::{disk, thread};
 
 use super::corruption::corruption;
 use super::flush_marker::{self, FlushMarker};
@@ -18,6 +18,14 @@ use super::{MAX_VALUE_BYTES, MetaStore, Visit, Write, platform, recovery};
 const CACHE_BYTES: u64 = 2 << 20;
 /// How long to wait for the lock of a store that was just closed in this process.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Where the open data file of a store is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::raft) enum Presence {
+    InPlace,
+    Moved,
+    Deleted,
+}
 
 /// A [`MetaStore`] on sled 0.34.7, with additional flushing to make writes durable.
 ///
@@ -93,6 +101,17 @@ impl SledStore {
             if has_values { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
         Ok(has_files || has_values)
+    }
+
+    pub fn presence(&self) -> io::Result<Presence> {
+        let open = self.data.metadata()?;
+        match fs::metadata(self.path.join("db")) {
+            Ok(found) if (found.dev(), found.ino()) == (open.dev(), open.ino()) => Ok(Presence::InPlace),
+            // The file may have been deleted since `open` was read.
+            _ if self.data.metadata()?.nlink() == 0 => Ok(Presence::Deleted),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(Presence::Moved),
+        }
     }
 
     /// Passes a batch directly to sled. Unlike `write`, it neither checks the value sizes nor updates the write count.

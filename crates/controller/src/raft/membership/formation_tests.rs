@@ -34,6 +34,7 @@ pub(in crate::raft) fn config(id: i32, ports: &[u16], home: &Path) -> Controller
         cluster_id: None,
         directory_id: DIRECTORY,
         earlier_life: None,
+        reclaim: None,
         settings_file: None,
         session_timeout_ms: 1000,
         defaults: ClusterSettings::default(),

@@ -19,6 +19,7 @@ use std::time::Duration;
 use openraft::errors::{ClientWriteError, Fatal, ForwardReason, RaftError};
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 use openraft::{Config, Raft, SnapshotPolicy};
+use raftsman_env::task::spawn_blocking;
 use raftsman_env::time::timeout;
 use raftsman_metadata::{EntryOutcome, MetadataEntry};
 use raftsman_net::overload::{extend, sleep};
@@ -41,6 +42,7 @@ use crate::raft::storage::acknowledgements::Acknowledgements;
 use crate::raft::storage::feed::MetadataFeed;
 use crate::raft::storage::identity::Identity;
 use crate::raft::storage::log_store::LogStore;
+use crate::raft::storage::restoration::{Restoration, RestoringStore};
 use crate::raft::storage::state_machine::StateMachine;
 use crate::raft::types::{Applied, EncodedEntry, LogId, Metrics, QuorumNode, TypeConfig, Vote, format_address};
 
@@ -54,6 +56,8 @@ const LEADER_PACE: u32 = 2;
 
 /// The minimum interval between flushes of `Acknowledgements`, the table of each member's last acknowledged entry.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
+/// How often an idle controller checks that its files have not been deleted.
+const PRESENCE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long shutdown waits for Raft to stop. A timeout is needed because Raft may be blocked on a hung disk.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -78,6 +82,7 @@ pub(crate) struct RaftNode {
     pub(crate) limits: raftsman_metadata::NodeLimits,
     /// The number of unclean partition leader elections that this controller has made.
     pub unclean_elections: Counter,
+    files: Option<Arc<RestoringStore>>,
     /// The fatal error that stops this controller.
     failure: watch::Sender<Option<String>>,
     /// Whether a flush of the metadata store is stuck.
@@ -128,6 +133,7 @@ impl RaftNode {
     /// The timeouts are inconsistent, or the store cannot be read.
     pub async fn start(config: &ControllerConfig, storage: Storage) -> Result<Arc<RaftNode>, String> {
         let raft_config = raft_config(&config.raft)?;
+        let files = config.reclaim.clone().and_then(|reclaim| storage.restore_if_deleted(reclaim));
         let identity = Arc::new(storage.identity);
         let address_book = Arc::new(AddressBook::new(config));
         let contacts = Arc::<Contacts>::default();
@@ -174,6 +180,7 @@ impl RaftNode {
             leaders: Leaders::default(),
             limits: config.defaults.limits,
             unclean_elections: Counter::default(),
+            files,
             failure: watch::Sender::new(None),
             stalled: watch::Sender::new(false),
         }))
@@ -286,6 +293,22 @@ impl RaftNode {
 
     pub fn snapshot_failure(&self) -> Option<String> {
         self.log.snapshot_failure()
+    }
+
+    pub fn last_restoration(&self) -> Option<Restoration> {
+        self.files.as_ref()?.last_restoration()
+    }
+
+    /// Flushes the store whenever its files have been deleted, which writes them again.
+    pub async fn keep_files(self: Arc<RaftNode>) {
+        while let Some(files) = self.files.clone() {
+            sleep(PRESENCE_INTERVAL).await;
+            if spawn_blocking(move || files.is_in_place()).await.is_ok_and(|is_in_place| !is_in_place)
+                && let Err(error) = self.log.wait_for_flush().await
+            {
+                return self.fail(format!("the metadata quorum stopped on this node: {error}. {RESTART}"));
+            }
+        }
     }
 
     pub(super) fn is_stalled(&self) -> bool {

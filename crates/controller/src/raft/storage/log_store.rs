@@ -282,6 +282,11 @@ impl LogStore {
         self.commit.wait_for_flush().await
     }
 
+    /// Flushes the store while Raft runs.
+    pub async fn wait_for_flush(&self) -> io::Result<()> {
+        self.commit.wait_for_flush().await
+    }
+
     /// Whether the store has never held a vote or a log entry.
     pub fn is_pristine(&self) -> io::Result<bool> {
         let log = self.state()?;

@@ -3,7 +3,7 @@
 //! `log_store` keeps Raft's log and vote in the key-value store, and `identity` keeps the member's Raft id and cluster
 //! there. `acknowledgements` records the last entry that each member has acknowledged. `state_machine` replays entries
 //! into the metadata image, writes the image to a `snapshot_file`, and publishes it through `feed`. `salvage` recovers
-//! from a corrupt directory, and `inspection` examines one without changing it.
+//! from a corrupt directory, `restoration` from a deleted one, and `inspection` examines one without changing it.
 
 pub(super) mod acknowledgements;
 #[cfg(test)]
@@ -15,6 +15,9 @@ pub(super) mod log_store;
 mod permissions;
 #[cfg(test)]
 mod power_cut_tests;
+pub(super) mod restoration;
+#[cfg(test)]
+mod restoration_tests;
 pub(super) mod salvage;
 mod shortage;
 pub(super) mod snapshot_file;
@@ -28,20 +31,21 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use raftsman_env::disk;
-use raftsman_env::process::substitute;
-use raftsman_types::{BrokerId, DirectoryId};
-
-use crate::raft::kv::{GroupCommit, MemoryStore, MetaStore, corruption, is_corruption, is_unreadable};
 use acknowledgements::Acknowledgements;
 use feed::MetadataFeed;
 use identity::{Identity, IdentityError};
 use log_store::{LogStore, check_values};
 use permissions::restrict_to_owner;
+use raftsman_env::disk;
+use raftsman_env::process::substitute;
+use raftsman_types::{BrokerId, DirectoryId};
+use restoration::{Reclaim, RestoringStore};
 use shortage::shortage;
 use snapshot_file::SnapshotDirectory;
 use state_machine::StateMachine;
 use store_upgrade::open_store;
+
+use crate::raft::kv::{GroupCommit, MemoryStore, MetaStore, corruption, is_corruption, is_unreadable};
 
 /// The subdirectories of the metadata directory. A controller without the `store` subdirectory has no metadata.
 pub const METADATA_DIRECTORIES: [&str; 2] = [STORE, SNAPSHOTS];
@@ -119,6 +123,8 @@ pub(crate) struct Storage {
     pub state_machine: StateMachine,
     /// Publishes the applied metadata to the parts of the controller outside the Raft module.
     pub feed: Arc<MetadataFeed>,
+    /// `None` if the store is not on a real disk.
+    files: Option<Arc<RestoringStore>>,
 }
 
 impl Storage {
@@ -140,14 +146,23 @@ impl Storage {
         }
         // sled creates its files with default permissions, so access to the directory is restricted first.
         restrict_to_owner(path);
+        let mut files = None;
         let store: Arc<dyn MetaStore> = match substitute::<Arc<MemoryStore>>() {
             // Like the real store, it makes what it finds durable.
             Some(simulated) => simulated.sync().map(|()| simulated).map_err(unusable)?,
-            None => Arc::new(open_store(&path.join(STORE)).map_err(unusable)?),
+            None => {
+                let store = open_store(&path.join(STORE)).map_err(unusable)?;
+                files.insert(Arc::new(RestoringStore::new(path, store))).clone()
+            }
         };
         check_values(&*store).map_err(unusable)?;
         let commit = Arc::new(GroupCommit::start(store.clone()).map_err(unusable)?);
-        Storage::on_store(store, commit, path, node_id, directory_id, cluster_id)
+        Ok(Storage { files, ..Storage::on_store(store, commit, path, node_id, directory_id, cluster_id)? })
+    }
+
+    /// From now on, each flush restores deleted files. Returns `None` if the store is not on a real disk.
+    pub fn restore_if_deleted(&self, reclaim: Reclaim) -> Option<Arc<RestoringStore>> {
+        self.files.clone().inspect(|files| files.watch(self.state_machine.snapshots().clone(), reclaim))
     }
 
     /// Like `open`, for a store that is already open.
@@ -176,7 +191,7 @@ impl Storage {
         let log = LogStore::new(store, commit).with_snapshots(progress);
         check_no_gap(log.purged_index().map_err(unusable)?, state_machine.applied_index()).map_err(unusable)?;
         restrict_to_owner(path);
-        Ok(Storage { identity, log, acknowledgements, state_machine, feed })
+        Ok(Storage { identity, log, acknowledgements, state_machine, feed, files: None })
     }
 }
 

@@ -10,7 +10,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -174,18 +174,28 @@ impl SnapshotProgress {
     }
 }
 
+type OpenSnapshot = Arc<(PathBuf, File)>;
+
 /// The directory with the current snapshot.
 #[derive(Debug, Clone)]
 pub(super) struct SnapshotDirectory {
     path: PathBuf,
     progress: SnapshotProgress,
+    /// The newest snapshot is kept open, so that it survives its deletion.
+    newest: Arc<Mutex<Option<OpenSnapshot>>>,
+    writing: Arc<Mutex<()>>,
 }
 
 impl SnapshotDirectory {
     /// Opens or creates the directory, and removes the temporary files of interrupted writes.
     pub fn open(path: PathBuf) -> io::Result<SnapshotDirectory> {
         fs::create_dir_all(&path)?;
-        let directory = SnapshotDirectory { path, progress: SnapshotProgress::new(None) };
+        let directory = SnapshotDirectory {
+            path,
+            progress: SnapshotProgress::new(None),
+            newest: Arc::default(),
+            writing: Arc::default(),
+        };
         for entry in fs::read_dir(&directory.path)? {
             let file = entry?.path();
             if file.extension().is_some_and(|e| e == "tmp") {
@@ -194,7 +204,9 @@ impl SnapshotDirectory {
         }
         directory.sync()?;
         let newest = directory.files()?.pop();
-        directory.progress.advance(newest.and_then(|file| file.file_stem()?.to_str()?.parse().ok()));
+        directory.progress.advance(newest.as_ref().and_then(|file| file.file_stem()?.to_str()?.parse().ok()));
+        // A file that cannot be opened is reported when it is read.
+        *directory.newest.lock() = newest.and_then(|path| Some(Arc::new((path.clone(), File::open(path).ok()?))));
         Ok(directory)
     }
 
@@ -235,16 +247,46 @@ impl SnapshotDirectory {
     pub fn write(&self, meta: &SnapshotMeta, bytes: &[u8]) -> io::Result<()> {
         let index = meta.last_log_id.map(|log_id| log_id.index);
         let target = self.path.join(format!("{:020}.{SUFFIX}", index.unwrap_or(0)));
-        write_renamed(&target, bytes)?;
-        if let Err(error) = write_renamed(&target.with_extension(COPY_SUFFIX), bytes) {
-            tracing::warn!(file = %target.display(), "the metadata snapshot has no copy: {error}");
-        }
-        self.sync()?;
+        let _writing = self.writing.lock();
+        self.write_twice(&target, bytes)?;
         self.progress.advance(index);
         for older in self.files()?.into_iter().filter(|file| *file < target) {
             fs::remove_file(older)?;
         }
         Ok(())
+    }
+
+    fn write_twice(&self, target: &Path, bytes: &[u8]) -> io::Result<()> {
+        let file = write_renamed(target, bytes)?;
+        if let Err(error) = write_renamed(&target.with_extension(COPY_SUFFIX), bytes) {
+            tracing::warn!(file = %target.display(), "the metadata snapshot has no copy: {error}");
+        }
+        self.sync()?;
+        let mut newest = self.newest.lock();
+        if newest.as_ref().is_none_or(|newest| newest.0.file_stem() <= target.file_stem()) {
+            *newest = Some(Arc::new((target.to_owned(), file)));
+        }
+        Ok(())
+    }
+
+    /// Whether neither the directory nor the newest snapshot has been deleted.
+    pub fn is_in_place(&self) -> bool {
+        let newest = || self.newest.lock().as_ref().map_or(&self.path, |newest| &newest.0).clone();
+        let path = newest();
+        // A newer snapshot may have replaced it meanwhile.
+        path.exists() || newest() != path
+    }
+
+    /// Writes the newest snapshot again, from its open file.
+    pub fn restore(&self) -> io::Result<()> {
+        let _writing = self.writing.lock();
+        fs::create_dir_all(&self.path)?;
+        disk::sync_all(&File::open(self.path.join(".."))?)?;
+        let Some(newest) = self.newest.lock().clone() else { return Ok(()) };
+        let (path, file) = &*newest;
+        let mut bytes = vec![0; file.metadata()?.len() as usize];
+        file.read_exact_at(&mut bytes, 0)?;
+        self.write_twice(&path.with_extension(SUFFIX), &bytes)
     }
 
     /// Lists the snapshot files in ascending order of log index. Each backup copy comes after its original.
@@ -272,20 +314,19 @@ fn read_if_there(path: &Path) -> io::Result<Option<Vec<u8>>> {
     }
 }
 
-fn write_renamed(target: &Path, bytes: &[u8]) -> io::Result<()> {
+fn write_renamed(target: &Path, bytes: &[u8]) -> io::Result<File> {
     let temporary = target.with_extension("tmp");
-    if let Err(error) = write_and_sync(&temporary, bytes) {
-        // If the removal fails, the next startup removes the temporary file.
-        let _ = fs::remove_file(&temporary);
-        return Err(error);
-    }
-    fs::rename(&temporary, target)
+    // If the removal fails, the next startup removes the temporary file.
+    let file = write_and_sync(&temporary, bytes).inspect_err(|_| drop(fs::remove_file(&temporary)))?;
+    fs::rename(&temporary, target)?;
+    Ok(file)
 }
 
-fn write_and_sync(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path)?;
+fn write_and_sync(path: &Path, bytes: &[u8]) -> io::Result<File> {
+    let mut file = File::options().read(true).write(true).create(true).truncate(true).mode(0o600).open(path)?;
     file.write_all(bytes)?;
-    disk::sync_all(&file)
+    disk::sync_all(&file)?;
+    Ok(file)
 }
 
 #[cfg(test)]

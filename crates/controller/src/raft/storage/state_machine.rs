@@ -57,6 +57,10 @@ impl StateMachine {
         write_snapshot(self.state.clone(), directory).map(|_| ())
     }
 
+    pub(super) fn snapshots(&self) -> &SnapshotDirectory {
+        &self.snapshots
+    }
+
     pub(super) fn applied_index(&self) -> Option<u64> {
         self.state.last_applied.map(|log_id| log_id.index)
     }

@@ -60,7 +60,7 @@ fn restore_interrupted(path: &Path, copy: &Path, original: &Path) -> io::Result<
     remove_if_exists(copy)
 }
 
-fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
+pub(super) fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
     let to = SledStore::open(path)?;
     let mut settings = Vec::new();
     // Copy the keys with the prefix `m`, which is everything except the log. Their values are small and need no
@@ -80,7 +80,7 @@ fn copy_store(from: &SledStore, path: &Path) -> io::Result<()> {
     to.sync()
 }
 
-fn remove_if_exists(path: &Path) -> io::Result<()> {
+pub(super) fn remove_if_exists(path: &Path) -> io::Result<()> {
     match fs::remove_dir_all(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),

@@ -48,7 +48,7 @@ fn setting(base_version: u64, value: &str) -> Vec<u8> {
 }
 
 /// Applies a blank entry at `index`, and takes a snapshot that ends with that entry.
-async fn snapshot_at(storage: &mut Storage, index: u64) {
+pub(super) async fn snapshot_at(storage: &mut Storage, index: u64) {
     storage.state_machine.apply_entries(vec![blank(index)]).await.unwrap();
     storage.state_machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
 }

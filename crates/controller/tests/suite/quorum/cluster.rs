@@ -79,6 +79,7 @@ impl Node {
             cluster_id: None,
             directory_id: self.directory_id,
             earlier_life: None,
+            reclaim: None,
             settings_file: None,
             initial_controllers: Vec::new(),
             session_timeout_ms: 1000,

@@ -227,6 +227,15 @@ impl StoredGroup {
             || self.streams.as_ref().is_some_and(|group| !group.is_empty())
     }
 
+    /// The host and client ID of each member that commits offsets.
+    pub fn member_clients(&self) -> impl Iterator<Item = (&str, &str)> {
+        let classic = self.metadata.iter().flat_map(|group| &group.members).map(|it| (&it.client_host, &it.client_id));
+        let consumers = self.consumer.iter().flat_map(|group| group.members()).flat_map(|(_, it)| &it.subscription);
+        let streams = self.streams.iter().flat_map(|group| group.members()).flat_map(|(_, it)| &it.metadata);
+        let all = classic.chain(consumers.map(|it| (&it.client_host, &it.client_id)));
+        all.chain(streams.map(|it| (&it.client_host, &it.client_id))).map(|(host, id)| (host.as_str(), id.as_str()))
+    }
+
     /// The topics that the members subscribe to, or that the last members of an empty group subscribed to. For a
     /// streams group, the topics that the topology reads. `None` if the group does not consist of subscribing
     /// consumers, for example because its consumers assign their own partitions.

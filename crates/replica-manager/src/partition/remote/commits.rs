@@ -10,7 +10,7 @@ use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::Notify;
 
 use super::Remote;
-use crate::incidents::Incident;
+use crate::conditions::retries::COMMIT_REMOTE;
 use crate::partition::{Partition, ReplicaState};
 use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
 
@@ -79,6 +79,7 @@ impl CommitBatch {
         for (index, (partition, request)) in self.0.into_iter().enumerate() {
             let why = match response.as_ref().map(|codes| codes.get(index)) {
                 Ok(Some(ErrorCode::None)) => {
+                    partition.core.succeeded(&COMMIT_REMOTE, &partition.subject());
                     is_any_taken = true;
                     continue;
                 }
@@ -89,7 +90,7 @@ impl CommitBatch {
                 Err(failure) => Some(failure.to_string()),
             };
             if let Some(why) = why {
-                partition.incident(Incident::RemoteChangeUnconfirmed(why));
+                partition.core.failed(&COMMIT_REMOTE, partition.subject(), &why);
             }
             remote.commits.retry(&partition, request);
         }

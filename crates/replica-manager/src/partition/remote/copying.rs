@@ -16,10 +16,11 @@ use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Remote, RemoteState, blocking};
+use crate::conditions::events::Event;
+use crate::conditions::retries::{COPIES, copy_of};
 use crate::incidents::Incident;
 use crate::metrics::RemoteMeasures;
 use crate::partition::{Partition, ReplicaState};
-use crate::troubles::Trouble;
 use crate::{FetchError, FetchRead, Isolation};
 
 /// The target size of an uploaded object. An object can exceed it by up to one log read (`READ_BYTES`).
@@ -68,8 +69,8 @@ impl Partition {
         let mut slot = self.copier.copier.lock().await;
         self.copier.is_queued.store(false, Ordering::Release);
         let Some((copier, leader)) = self.current_copier(&mut slot, remote) else { return *slot = None };
-        let (core, at) = (&self.core, Some(self.at));
-        core.troubles.record(core.now(), Trouble::Copying, at, String::new());
+        let (core, at) = (&self.core, self.at);
+        core.events.record(core.now(), Event::Copying, at, String::new());
         let outcome = loop {
             let outcome = copier.round(&leader).await;
             leader.update(|state| state.has_searched = copier.has_searched());
@@ -78,14 +79,13 @@ impl Partition {
                 break outcome;
             }
         };
-        core.troubles.clear(Trouble::Copying, at);
+        core.events.clear(Event::Copying, at);
         match outcome {
-            Ok(_) => core.troubles.clear(Trouble::CopyFailed, at),
+            Ok(_) => COPIES.iter().for_each(|copy| core.succeeded(copy, &self.subject())),
             Err(CopyError::Superseded) => {}
             Err(error) => {
                 core.metrics.failed_copies.add(1);
-                core.troubles.record(core.now(), Trouble::CopyFailed, at, error.to_string());
-                core.incident_in(self.at, Incident::CopyFailed, || format!("{} ({error})", self.name()));
+                core.failed(copy_of(&core.image(), at), self.subject(), &error);
             }
         }
     }

@@ -15,10 +15,9 @@ use raftsman_types::{LeaderEpoch, Offset, ProducerId};
 
 use super::cache::KEPT_IN_USE;
 use super::{Remote, blocking};
-use crate::incidents::Incident;
+use crate::conditions::retries::READ_REMOTE;
 use crate::partition::Partition;
 use crate::partition::listing::MAX_TIMESTAMP;
-use crate::troubles::Trouble;
 use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
 /// The delay before a failed download is reported, so that clients do not retry in a tight loop.
@@ -168,22 +167,13 @@ impl Partition {
             Some(prefix) => address.load(&remote.reading, &prefix).await,
             None => Err(BucketError::Failed("the cluster's id is not known yet".to_owned())),
         };
-        let troubles = &self.core.troubles;
         match &loaded {
-            Ok(_) => troubles.clear(Trouble::RemoteReadFailed, Some(self.at)),
-            // Do not record a trouble for a corrupt object, because the object's repair reports the corruption.
+            Ok(_) => self.core.succeeded(&READ_REMOTE, &self.subject()),
+            // The object's repair reports the corruption.
             Err(error) if error.is_corruption() => {}
-            Err(error) => troubles.record_attempt(
-                began..self.core.now(),
-                Trouble::RemoteReadFailed,
-                Some(self.at),
-                error.to_string(),
-            ),
+            Err(error) => self.core.failures.failed(began..self.core.now(), &READ_REMOTE, self.subject(), error),
         }
-        let object = loaded.map_err(|error| {
-            self.core.incident_in(self.at, Incident::RemoteReadFailed, || format!("{} ({error})", self.name()));
-            self.on_load_error(&address, &error)
-        });
+        let object = loaded.map_err(|error| self.on_load_error(&address, &error));
         if object.is_err() {
             sleep(FAILURE_PAUSE).await;
         }

@@ -70,8 +70,10 @@ pub async fn handle(
             ctx.state.replicas.count_sent(at, fetched.bytes());
         }
     }
-    let sent = responses.values().filter_map(|it| Some((it.at?.topic_id, it.result.as_ref().ok()?.bytes())));
-    ctx.note_reads(sent);
+    ctx.note_reads(responses.iter().filter_map(|(number, response)| {
+        let (fetched, wanted) = (response.result.as_ref().ok()?, fetch.session.partitions.get(*number)?);
+        Some((response.at?.topic_id, fetched.bytes(), wanted.partition.fetch_offset <= fetched.log_start_offset))
+    }));
     await_metadata(ctx, responses.values().filter_map(|response| response.result.as_ref().err().copied())).await;
     Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, params).into() })
 }
