@@ -10,7 +10,7 @@ use raftsman_records::BatchHeader;
 use raftsman_types::Offset;
 
 use super::Log;
-use super::partition_files::PROGRESS_NAME;
+use super::partition_files::{PROGRESS_NAME, read_snapshot};
 use super::side_files::Change;
 use crate::atomic_file::read_rebuildable;
 use crate::checkpoint::parse_checkpoint;
@@ -37,6 +37,34 @@ impl Log {
     /// Returns whether the topic is compacted, or this log may have records from a time when it was.
     pub fn may_be_compacted(&self) -> bool {
         self.config.compact || self.side_files.was_compacted() || self.compacted_upto > self.log_start_offset
+    }
+
+    /// Returns whether compaction may have removed records because of those at or after `offset`: because they have the
+    /// same keys, or end a transaction. A truncation to `offset` would not bring the removed records back.
+    ///
+    /// Any sealed segment counts as compacted, because an interrupted compaction has not recorded its progress, and a
+    /// checkpoint can be old. So does a log that cannot be read.
+    pub fn compaction_may_rely_on(&self, offset: Offset) -> bool {
+        let [.., _, active] = &self.segments[..] else { return false };
+        self.may_be_compacted()
+            && (offset < active.base_offset
+                || self.ends_earlier_transaction(active.base_offset, offset).unwrap_or(true))
+    }
+
+    /// Returns whether a marker at or after `offset` may end a transaction that was open at `segment_base`.
+    fn ends_earlier_transaction(&self, segment_base: Offset, offset: Offset) -> Result<bool, StorageError> {
+        let Some(snapshot) = read_snapshot(&self.storage, segment_base)? else {
+            return Ok(self.first_batch_from(offset, BatchHeader::is_control)?.is_some());
+        };
+        for (_, id) in snapshot.in_transactions().open_before(segment_base) {
+            let is_marker = |header: &BatchHeader| header.producer_id == id && header.is_control();
+            if self.first_batch_from(offset, is_marker)?.is_some()
+                && self.first_batch_from(segment_base, is_marker)? >= Some(offset)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Sets `compacted_upto` from `cleaner-offset-checkpoint` right after the log was opened. The offset is capped at

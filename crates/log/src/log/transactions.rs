@@ -1,9 +1,9 @@
 //! A log's producer and transaction state. The state is restored from producer snapshots and batches when the log is
 //! opened or truncated.
 
-use bytes::Bytes;
 use std::ops::ControlFlow;
 
+use bytes::Bytes;
 use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
@@ -342,7 +342,7 @@ impl Log {
             return Ok(());
         }
         for (first_offset, producer_id) in self.producers.open_before(snapshot_at) {
-            let first_left = match self.first_batch_of(producer_id, first_offset) {
+            let first_left = match self.first_batch_from(first_offset, |header| header.producer_id == producer_id) {
                 Err(error) if error.is_unreadable() || error.is_not_found() => continue,
                 found => found?,
             };
@@ -353,8 +353,12 @@ impl Log {
         Ok(())
     }
 
-    /// Returns the offset of the producer's first batch at or after `from`.
-    fn first_batch_of(&self, producer_id: ProducerId, from: Offset) -> Result<Option<Offset>, StorageError> {
+    /// Returns the offset of the first wanted batch at or after `from`.
+    pub(super) fn first_batch_from(
+        &self,
+        from: Offset,
+        is_wanted: impl Fn(&BatchHeader) -> bool,
+    ) -> Result<Option<Offset>, StorageError> {
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         for segment in &self.segments[first..] {
             let path = segment.path(&self.storage);
@@ -362,7 +366,7 @@ impl Log {
             let start = segment.checked_floor_position(&self.storage, from)?;
             let mut scanner = BatchScanner::new(&*file, &path, start, segment.size, LOOKUP_BLOCK_BYTES);
             while let Scanned::Batch(header) = scanner.header()? {
-                if header.base_offset >= from && header.producer_id == producer_id {
+                if header.base_offset >= from && is_wanted(&header) {
                     return Ok(Some(header.base_offset));
                 }
                 scanner.skip(&header);

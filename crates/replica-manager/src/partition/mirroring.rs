@@ -188,15 +188,18 @@ impl Partition {
         moved.inspect_err(|error| self.directory().log_failed(&self.core, error)).map_err(|_| AppendError::Storage)
     }
 
-    /// Truncates a follower's log. If that removes committed records from a log that may have been compacted, the whole
-    /// log is emptied instead (see `truncate_committed`). Each replica decides this for itself, because replicas compact
-    /// independently.
+    /// Truncates a follower's log. If that may remove committed records from a log that may have been compacted, the
+    /// whole log is emptied instead, so that it is copied again. Truncating would not bring back the older values that
+    /// compaction dropped in favor of the removed records. Each replica decides this for itself, because replicas
+    /// compact independently.
     pub(super) fn truncate_follower(&self, state: &mut ReplicaState, to: Offset) -> Result<(), LogError> {
         let was_committed = to < state.high_watermark.max(state.log.compacted_upto());
         if was_committed && self.core.image().mirrors.contains_key(&self.at.topic_id) {
             return truncate_committed(&mut state.log, to);
         }
-        if was_committed && state.log.may_be_compacted() && self.is_replaceable() {
+        // After a crash, `was_committed` rests on checkpoints that can be older than the last compaction.
+        let may_lose_records = |log: &Log| (was_committed && log.may_be_compacted()) || log.compaction_may_rely_on(to);
+        if to < state.log.log_end_offset() && self.is_replaceable() && may_lose_records(&state.log) {
             // Restart at offset 0. If the leader's log starts later, the leader responds to the next subscription with
             // its log start offset and the producer states.
             return self.restart_log(state, 0);
@@ -225,24 +228,7 @@ impl Partition {
     }
 }
 
-/// Truncates the log to `to`, removing committed records. If compaction may have run, empties the whole log instead, so
-/// that it is copied again. Truncating would not bring back the older values that compaction dropped in favor of the
-/// removed records.
+/// Truncates a mirror's log to `to`, or empties it so that it is copied again.
 fn truncate_committed(log: &mut Log, to: Offset) -> Result<(), LogError> {
-    // For a compacted topic, assume that every closed segment may have been compacted. `compacted_upto` is not reliable
-    // here: an interrupted compaction may have replaced segments without advancing it.
-    let may_be_compacted = |log: &Log, from: Offset| match log.config().compact {
-        true => !log.spans_from(from).is_ok_and(|spans| spans.iter().all(|span| span.is_active)),
-        false => log.compacted_upto() > log.log_start_offset(),
-    };
-    if !may_be_compacted(log, to) {
-        log.truncate_to(to)?;
-        // If the truncation removed an abort marker, that transaction is open again, but compaction may already have
-        // dropped its aborted records. So repeat the check for compaction from the start of the oldest open
-        // transaction.
-        if !may_be_compacted(log, log.last_stable_offset()) {
-            return Ok(());
-        }
-    }
-    log.reset_to(0)
+    if log.compaction_may_rely_on(to) { log.reset_to(0) } else { log.truncate_to(to).map(drop) }
 }

@@ -240,6 +240,43 @@ fn a_follower_gets_compacted_values_back_if_their_successors_are_lost() {
     assert_eq!(quarantined(&cluster, 2, "truncated").len(), 1);
 }
 
+/// Stops broker 2 as a crash right after a compaction does, and lets broker 3 win an unclean election.
+fn crash_and_lose_the_election(cluster: &mut Cluster) {
+    let directory = replica(cluster, 2).path().parent().expect("a log directory").to_owned();
+    stop(cluster, 2);
+    for checkpoint in ["replication-offset-checkpoint", "cleaner-offset-checkpoint"] {
+        std::fs::remove_file(directory.join(checkpoint)).unwrap();
+    }
+    cluster.kill(1);
+    cluster.boot(3);
+    cluster.controller.elect(3, &[3]);
+    join(cluster, 2);
+}
+
+#[test]
+fn a_follower_with_old_checkpoints_gets_compacted_values_back() {
+    let mut cluster = compacted();
+    put(&cluster, None, "key", Some("old"));
+    put(&cluster, None, "last", Some("stays"));
+    stop(&mut cluster, 3);
+    put(&cluster, None, "key", Some("lost"));
+    compact(&cluster, &[2]);
+    crash_and_lose_the_election(&mut cluster);
+    assert_eq!(kept(&cluster, 2), ["key=old", "last=stays"]);
+}
+
+#[test]
+fn a_follower_with_old_checkpoints_gets_records_back_if_their_abort_marker_is_lost() {
+    let mut cluster = compacted();
+    put(&cluster, Some(1), "key", Some("open"));
+    put(&cluster, None, "last", Some("stays"));
+    stop(&mut cluster, 3);
+    write(&cluster, |timestamp| end_transaction_marker(ProducerId(1), ProducerEpoch(1), false, 0, timestamp));
+    await_condition("the aborted record is removed", || kept(&cluster, 2) == ["last=stays", "marker"]);
+    crash_and_lose_the_election(&mut cluster);
+    assert_eq!(kept(&cluster, 2), ["key=open", "last=stays"]);
+}
+
 #[test]
 fn a_follower_that_copies_the_log_again_can_still_repair_the_leader() {
     let mut cluster = compacted();
