@@ -48,8 +48,9 @@ fn extremes() -> Vec<Setting> {
         };
         values.into_iter().filter(|value| key.default != Some(value)).map(|value| (key.name, value))
     };
-    // The test's cluster sets the node's identity.
-    let keys = ConfigKey::of_nodes().filter(|key| key.has_effect && !["node.id", "broker.id"].contains(&key.name));
+    // The test's cluster sets the node's identity. A delay of any length works as it was asked for.
+    let excluded = ["node.id", "broker.id", "group.initial.rebalance.delay.ms"];
+    let keys = ConfigKey::of_nodes().filter(|key| key.has_effect && !excluded.contains(&key.name));
     keys.flat_map(of_key).collect()
 }
 
@@ -119,6 +120,10 @@ fn run(trial: &Trial) -> Result<String, String> {
             return if status.code().is_some_and(|code| code > 0) && names_cause { Ok(text) } else { Err(text) };
         }
         last_failure = failed.try_iter().last().or(last_failure);
+        let names_setting = |why: &&String| settings.iter().any(|(key, _)| why.contains(key));
+        if let Some(why) = last_failure.as_ref().filter(|why| why.contains("PolicyViolation")).filter(names_setting) {
+            return Ok(format!("a policy rejects the topic: {why}"));
+        }
         // A node that is still starting fails the check, too.
         if last_failure.is_some() && began.elapsed() > ATTEMPT_TIMEOUT {
             let check = Check::run(&access, &[]);

@@ -27,6 +27,8 @@ const MIN_OPEN_FILES: usize = 72;
 /// With a lower limit of open files, a node warns at startup.
 const OPEN_FILES_LOW: usize = 1024;
 
+/// The event queue of a network thread, and what wakes it.
+const FILES_PER_NETWORK_THREAD: usize = 2;
 const KAFKA_NETWORK_THREADS: usize = 3;
 const MAX_DEFAULT_NETWORK_THREADS: usize = 32;
 
@@ -85,7 +87,7 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
     let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
     let memory = budgets(settings, machine.memory_bytes)?;
-    Ok(NetworkConfig {
+    let config = NetworkConfig {
         num_network_threads: match settings.given_number(node::NUM_NETWORK_THREADS)? {
             Some(given) => given,
             None => default_network_threads(settings, machine)?,
@@ -108,7 +110,19 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         connections_max_idle: u64::try_from(idle)
             .map_or(Duration::from_secs(u64::from(u32::MAX)), Duration::from_millis),
         ..defaults
-    })
+    };
+    if config.max_connections_per_ip == 0
+        && !config.is_per_ip_limit_derived
+        && config.max_connections_per_ip_overrides.is_empty()
+    {
+        let expected = "at least 1, unless max.connections.per.ip.overrides allows an address to connect";
+        return Err(settings.reject(node::MAX_CONNECTIONS_PER_IP, expected));
+    }
+    if config.num_network_threads.saturating_mul(FILES_PER_NETWORK_THREAD) > machine.open_files {
+        let expected = format!("a number of threads that fits the limit of {} open files", machine.open_files);
+        return Err(settings.reject(node::NUM_NETWORK_THREADS, expected));
+    }
+    Ok(config)
 }
 
 /// Network threads also handle requests and serve the streams of followers. More threads than cores would not be faster.
