@@ -131,7 +131,7 @@ impl Browser {
 
     /// Clicks on the first element that has exactly this text or label.
     pub fn click(&mut self, text: &str) {
-        self.with_element("a, button:enabled, label", text, "found.click()");
+        self.with_element("a, button:enabled:not([aria-disabled=true]), label", text, "found.click()");
     }
 
     /// Clicks, and waits until the page has been loaded again. Commands could get lost meanwhile.
@@ -176,10 +176,32 @@ impl Browser {
         ));
         assert_eq!(focused, json!(true), "no field {label:?}");
         self.call("Input.insertText", json!({ "text": text }));
+        self.press("Enter");
+    }
+
+    /// Presses Enter, Escape or a letter.
+    pub fn press(&mut self, key: &str) {
+        let (code, text) = match key {
+            "Enter" => (13, "\r"),
+            "Escape" => (27, ""),
+            letter => (0, letter),
+        };
         for kind in ["keyDown", "keyUp"] {
-            let key =
-                json!({ "type": kind, "key": "Enter", "code": "Enter", "windowsVirtualKeyCode": 13, "text": "\r" });
-            self.call("Input.dispatchKeyEvent", key);
+            let event = json!({ "type": kind, "key": key, "windowsVirtualKeyCode": code, "text": text });
+            self.call("Input.dispatchKeyEvent", event);
+        }
+    }
+
+    /// Clicks with the mouse, which first takes the focus from a field.
+    pub fn click_with_mouse(&mut self, text: &str) {
+        self.with_element("button", text, "window.clicked = found.getBoundingClientRect()");
+        let [x, y] = ["clicked.x + 5", "clicked.y + 5"].map(|coordinate| self.evaluate(coordinate));
+        for kind in ["mousePressed", "mouseReleased"] {
+            self.call(
+                "Input.dispatchMouseEvent",
+                json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 }),
+            );
+            self.evaluate("new Promise(requestAnimationFrame)");
         }
     }
 }

@@ -18,14 +18,14 @@ fn hostile_name() -> String {
 }
 
 /// Fills in the open form and presses its button.
-fn submit(browser: &mut Browser, fields: &[(&str, &str)], button: &str) {
+pub fn submit(browser: &mut Browser, fields: &[(&str, &str)], button: &str) {
     fields.iter().for_each(|(label, text)| browser.fill(label, text));
     assert_is_text(browser);
     browser.click(button);
 }
 
 /// Waits until the form has closed and the page has these words.
-fn done(browser: &mut Browser, words: &str) {
+pub fn done(browser: &mut Browser, words: &str) {
     browser.wait_until("!document.querySelector('dialog')");
     browser.wait_for(words);
     assert_is_text(browser);
@@ -64,8 +64,9 @@ fn creates_and_changes_a_topic(browser: &mut Browser, tools: &Tools) {
     browser.click("Settings");
     browser.click("Change retention.bytes");
     browser.fill("Value", "1 MB");
+    browser.wait_for("No partition of orders has reached");
     assert_eq!(browser.evaluate("document.querySelector('dialog form').checkValidity()"), json!(false));
-    for text in ["Use the cluster’s default", "I know that this may delete records permanently", "Save"] {
+    for text in ["Use the cluster’s default", "Save"] {
         browser.click(text);
     }
     done(browser, "was saved");
@@ -100,8 +101,8 @@ fn resets_and_deletes_a_group(browser: &mut Browser, tools: &Tools) {
     browser.click(&group);
     for (fields, preview, offset) in [
         (&[("Move to", "shift"), ("Records", "-2")][..], "reads 2 again", 4),
-        (&[("Move to", "offset"), ("Offset", "99")], "99 is beyond the end", 10),
-        (&[("Topic", "orders")], "starts here", 0),
+        (&[("Move to", "offset"), ("Offset", "10")], "skips 6", 10),
+        (&[("Topic", "orders")], "reads 10 again", 0),
         (&[("Move to", "time"), ("Time", "2020-01-01T01:00:07"), ("Partition", "0")], "skips 7", 7),
     ] {
         let before = committed();
@@ -130,7 +131,7 @@ fn sets_and_deletes_a_quota(browser: &mut Browser, tools: &Tools) {
     assert_eq!(quotas(), json!([[entity, { "producer_byte_rate": 2e6 }]]));
     browser.click("Change");
     submit(browser, &[("Writing", ""), ("Request time", "half")], "Save");
-    browser.wait_for("must be a number");
+    browser.wait_for("must be a number above 0");
     submit(browser, &[("Request time", "50 %")], "Save");
     done(browser, "50\u{a0}%");
     assert_eq!(quotas(), json!([[entity, { "request_percentage": 50.0 }]]));
@@ -226,15 +227,19 @@ fn deletes_records_the_topic_and_the_user(browser: &mut Browser, tools: &Tools) 
     browser.wait_for("topics that begin with ord");
     for (partition, before, start) in [("0", "4", 4), ("", "", 10)] {
         browser.click("Delete records");
-        submit(browser, &[("Partition", partition), ("Before offset", before), (CONFIRMATION, "orders")], DELETE);
+        [("Partition", partition), ("Before offset", before)]
+            .iter()
+            .for_each(|(label, text)| browser.fill(label, text));
+        browser.wait_for(&format!("deletes up to {} records", if start == 4 { 4 } else { 6 }));
+        submit(browser, &[(CONFIRMATION, "orders")], DELETE);
         done(browser, "were deleted");
         let starts = tools.ask(async |client| client.plan_at(vec![first_partition()], OffsetAt::Earliest).await);
         assert_eq!(starts.expect("the leader answers")[&first_partition()].0, start);
     }
     browser.click("Delete the topic");
     browser.fill(CONFIRMATION, "order");
-    assert_eq!(browser.evaluate("document.querySelector('dialog .primary').disabled"), json!(true));
-    submit(browser, &[(CONFIRMATION, "orders")], DELETE);
+    assert_eq!(browser.evaluate("document.querySelector('dialog .primary').ariaDisabled"), "true");
+    submit(browser, &[(CONFIRMATION, "orders")], "Delete");
     done(browser, "There are no topics yet");
 
     browser.click("Access");

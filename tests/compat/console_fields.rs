@@ -14,9 +14,9 @@ use crate::compat::browser::Browser;
 use crate::compat::clients::{python, succeed};
 use crate::compat::console_reading::{fill, record, show, text};
 
-const NO_DIALOG: &str = "!document.querySelector('dialog')";
+pub const NO_DIALOG: &str = "!document.querySelector('dialog')";
 
-fn export(browser: &mut Browser, topic: &str, format: &str) -> String {
+pub fn export(browser: &mut Browser, topic: &str, format: &str) -> String {
     let downloads = tempfile::tempdir().expect("a temporary directory can be made");
     browser.call("Browser.setDownloadBehavior", json!({ "behavior": "allow", "downloadPath": downloads.path() }));
     browser.click("Export");
@@ -58,7 +58,7 @@ pub fn exports_and_resends_exactly(cluster: &ProcessCluster, runtime: &Runtime, 
     let csv = export(browser, "sheet", "csv");
     assert!(csv.ends_with(",\"\",\"'=1+1\",-1.50,\"' @x;'-y\n'+z\"\r\n"), "{csv}");
     let texts = json!(["\r=1", "\t=1", "\t\t@1", ";\u{200b}\"+1", "a\u{2028}-1"]);
-    let cells = browser.evaluate(&format!("import('./export.js').then(it => {texts}.map(it.csvCell))"));
+    let cells = browser.evaluate(&format!("import('./csv.js').then(it => {texts}.map(it.textCell))"));
     assert_eq!(cells, json!(["\"'\r'=1\"", "\"'\t'=1\"", "\"'\t\t'@1\"", "\";'\u{200b}\"\"+1\"", "\"a\u{2028}'-1\""]));
     assert_eq!(export(browser, "sheet", "jsonl").lines().count(), 1);
 
@@ -114,7 +114,10 @@ fn a_browser_finds_exports_and_resends_one_of_100_000_change_records() {
     assert_eq!(text(browser, ".rows .value"), "9007199254802243\n612.50\n2024-05-01");
 
     let csv = export(browser, "shop.orders", "csv");
-    assert!(csv.ends_with(",9007199254802243,612.50,\"2024-05-01\"\r\n") && csv.lines().count() == 2, "{csv}");
+    assert!(
+        csv.trim_end().ends_with(r#","=""9007199254802243""",612.50,"=""2024-05-01""""#) && csv.lines().count() == 2,
+        "{csv}"
+    );
     let line: Value = serde_json::from_str(&export(browser, "shop.orders", "jsonl")).unwrap();
     let after = json!({
         "id": 9_007_199_254_802_243i64, "city": "Tromsø", "total": 612.5, "weight": 1.25, "due": "2024-05-01",

@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::compat::browser::Browser;
 use crate::compat::console_acting::{assert_lacks_buttons, log_in, wait_for_actions};
+use crate::compat::console_previews::post;
 use crate::compat::console_reading::{assert_is_text, show, text};
 use crate::links::rig::{Side, assert_has};
 use crate::queues::rig::{LATER_MS, fail_jobs, job, options, submit, wait_for_numbers, work};
@@ -74,13 +75,23 @@ fn a_browser_finds_a_failed_job_redrives_it_and_sees_it_finish() {
     side.run("queues redrive jobs -n 3");
     show(browser, "#/queues/jobs", &[]);
     all_agree(browser, 4, 20);
-    browser.click("Redrive all");
-    browser.click("Redrive");
+    redrive_all_during_a_search(browser);
     all_agree(browser, 24, 0);
     browser.wait_for("No failed job waits");
     // A node that responds late is no fault of the page.
     browser.complaints.retain(|complaint| !complaint.contains("502"));
     assert_eq!(browser.complaints, Vec::<String>::new());
+}
+
+fn redrive_all_during_a_search(browser: &mut Browser) {
+    browser.fill("Search failed jobs", "19");
+    wait_for_rows(browser, 1);
+    browser.click("Redrive all");
+    browser.wait_for("Redrive 20 failed jobs");
+    browser.wait_for("the search is ignored");
+    browser.click("Redrive");
+    wait_for_rows(browser, 0);
+    browser.fill("Search failed jobs", "");
 }
 
 /// Starts the node, whose queue `jobs` has the failed jobs 0 to 29. Returns the console's URL.
@@ -132,6 +143,11 @@ fn a_browser_searches_selects_and_discards_failed_jobs() {
     let flags = ["--attempts 3", "--backoff 90s", "--job-timeout 5m", "--max-delay 1d"];
     assert_has(&text(browser, ".queue-settings table"), &flags);
 
+    // The headers of every dead letter have these words.
+    for text in ["errors", "jobs"] {
+        browser.fill("Search failed jobs", text);
+        browser.wait_for("No failed job matches.");
+    }
     browser.fill("Search failed jobs", "INVOICE");
     wait_for_rows(browser, 2);
     select(browser, &["all listed"]);
@@ -175,17 +191,48 @@ fn a_browser_searches_selects_and_discards_failed_jobs() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn a_browser_keeps_a_selection_and_the_groups_of_a_queue() {
+    require(&[Need::Chromium]);
+    let mut cluster = ProcessCluster::prepare(&options(1, &[("console.write.enable", "true")]));
+    let (side, url) = start_with_failed_jobs(&mut cluster);
+    let browser = &mut Browser::start();
+    browser.open(&format!("{url}#/queues/jobs"));
+    select(browser, &["0:29", "0:10"]);
+    submit(&side, (0..5).map(|_| job(0)));
+    work(&side, 5, "--reject");
+    wait_for_rows(browser, 21);
+    browser.wait_for("2 selected");
+    browser.click("Redrive selected");
+    browser.click("Redrive");
+    wait_for_rows(browser, 20);
+    wait_for_numbers(&side, json!({ "dead_letters": 33 }));
+
+    for group in ["jobs.redrive", "jobs.redrive.journal"] {
+        show(browser, &format!("/groups/{group}"), &[]);
+        browser.click("Delete the group");
+        browser.wait_for("must stay as long as the queue");
+        assert_eq!(browser.evaluate("document.querySelector('dialog .primary').ariaDisabled"), "true");
+        assert_eq!(post(browser, "delete-group", json!({ "name": group }), json!({})), 409);
+    }
+    wait_for_numbers(&side, json!({ "dead_letters": 33 }));
+    show(browser, "/", &["jobs have become dead letters", "More in the manual: raftsman docs"]);
+    browser.wait_until("document.querySelector('.findings a[href=\"#/queues/jobs\"]') !== null");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn a_browser_offers_a_redrive_or_discard_only_with_the_permissions() {
     require(&[Need::Chromium]);
     let mut cluster = ProcessCluster::prepare(&options(1, &[]));
     let _certificates = cluster.close(Protection::Scram);
     let (_, url) = start_with_failed_jobs(&mut cluster);
     let allow = |flags: &str| cluster.allow(Protection::USER, &flags.split(' ').collect::<Vec<_>>());
-    allow("--operation Describe --operation DescribeConfigs --topic * --group *");
-    allow("--operation Read --topic dlq.jobs");
     let browser = &mut Browser::start();
     browser.open(&url);
     log_in(browser, Protection::USER, &Password::of(Protection::USER, None).secret);
+    show(browser, "/queues", &["There are no queues that you may see"]);
+    allow("--operation Describe --operation DescribeConfigs --topic * --group *");
+    allow("--operation Read --topic dlq.jobs");
     assert_lacks_buttons(browser, "/groups/jobs", "Partitions", "main .actions button");
     assert_lacks_buttons(browser, "/topics/dlq.jobs", "Partition:offset", "main .actions button, .list input");
     show(browser, "/queues/jobs?record=0:29", &["rejected", "__dlq.errors.delivery.count"]);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Provides what tests need besides Rust: clients with pinned versions in target/compat, and Debian's packages if it runs as root.
-# usage: install.sh python | java | jdk | node | kcat | go | chromium | linters | faketime | root | namespaces | history | docker
+# usage: install.sh python | java | jdk | node | kcat | go | chromium | spreadsheet | linters | faketime | root | namespaces | history | docker
 #                   | dockerd | docker-stop | helm | kubernetes | minio | azurite | prometheus | wheel | checkers | cross | qemu | xfs | btrfs
 #                   | oidc-provider | keycloak | kafkajs | jq | name-services | control-plane
 # Prints nothing if everything is there. Fails with the reason if this machine cannot have it.
@@ -170,6 +170,9 @@ case $1 in
     ;;
   chromium)
     command -v chromium >/dev/null || apt_install chromium
+    ;;
+  spreadsheet)
+    command -v soffice >/dev/null || apt_install libreoffice-calc-nogui
     ;;
   linters)
     command -v shellcheck >/dev/null || apt_install shellcheck

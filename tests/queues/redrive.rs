@@ -82,7 +82,10 @@ fn the_record_survives_a_kill_a_late_write_and_its_deletion() {
         Ok(late.purge(client, Some(&[(0, 0..1)].into())).await?)
     });
     assert!(side.try_run("queues redrive jobs --job 0:7").is_err());
-    side.run("groups delete jobs.redrive");
+    for command in ["delete jobs.redrive", "delete jobs.redrive.journal", "reset jobs.redrive.journal --to end"] {
+        assert_has(&side.try_run(&format!("groups {command}")).unwrap_err(), &["must stay as long as the queue"]);
+    }
+    side.run("kafka-share-groups --delete --group jobs.redrive");
     assert_has(&side.run("queues redrive jobs"), &["Redrove 6 jobs"]);
     assert_each_runs_once(&side, 10);
     side.run("groups reset jobs.redrive --to start");

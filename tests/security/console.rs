@@ -99,9 +99,10 @@ fn changes_are_made_in_the_name_of_the_user(cluster: &ProcessCluster, console: S
         ("create-topic?name=drafts", "{}", 409, "already exists"),
         ("topic-settings?name=drafts", r#"{"retention.ms":"soon"}"#, 400, "retention.ms"),
         ("add-partitions?name=drafts", r#"{"total":2}"#, 200, ""),
-        ("delete-records?name=drafts", r#"{"partition":0,"before":-1}"#, 400, "negative"),
+        ("delete-records?name=drafts", r#"{"0":-1}"#, 400, "negative"),
         ("delete-topic?name=drafts", "{}", 200, ""),
         ("reset-offsets?name=readers", offsets, 200, ""),
+        ("reset-offsets?name=readers", offsets, 409, "has committed other offsets meanwhile"),
         ("reset-offsets?name=readers", stale, 404, "no partition 9"),
         ("reset-offsets?name=readers&to=shift&value=-5", "", 200, "-4 is before the start"),
         ("reset-offsets?name=readers&to=latest&topic=payroll", "", 403, "needs the permission Describe"),
@@ -126,7 +127,7 @@ fn without_an_authorizer_the_audit_log_still_names_the_user() {
     let offsets = r#"{"offsets":[{"topic":"drafts","partition":0,"offset":0}]}"#;
     for (path, body, line) in [
         ("/api/create-topic?name=drafts", "{}", "drafts"),
-        ("/api/delete-records?name=drafts", "{}", "deleted records of topic drafts"),
+        ("/api/delete-records?name=drafts", r#"{"0":0}"#, "deleted records of topic drafts"),
         ("/api/reset-offsets?name=readers", offsets, "reset offsets of group readers for topic drafts"),
         ("/api/delete-group?name=readers", "{}", "deleted group readers"),
         ("/api/user?name=alice", password, "password of User:alice"),

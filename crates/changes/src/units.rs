@@ -4,7 +4,7 @@
 pub fn bytes(text: &str) -> Option<i64> {
     let text = text.trim().to_ascii_lowercase().replace(['_', '\''], "");
     let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
-    let unit = unit.strip_suffix('b').unwrap_or(unit);
+    let unit = ["bytes", "byte", "b"].iter().find_map(|end| unit.strip_suffix(end)).unwrap_or(unit);
     let (prefix, base) = unit.strip_suffix('i').filter(|it| !it.is_empty()).map_or((unit, 1000_f64), |it| (it, 1024.0));
     let (power, _) = (0..).zip(["", "k", "m", "g", "t"]).find(|(_, known)| *known == prefix)?;
     let bytes = number.trim().parse::<f64>().ok()? * base.powi(power);

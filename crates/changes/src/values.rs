@@ -1,14 +1,14 @@
-//! Gives each setting and value one spelling, so that equivalent values are no drift.
+//! Reads the settings that people type, and gives each setting and value one spelling, so that they can be compared.
 //!
 //! Only types are checked here. The broker checks names and bounds, which differ between Kafka and Raftsman.
 
-use raftsman_cli_support::kafka::key_value;
-use raftsman_cli_support::units;
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::QuotaKind;
 use raftsman_schemas::readable::age_ms;
 use raftsman_settings::syntax::elements;
 use raftsman_settings::{ConfigKey, ConfigKind, GroupSettings, TopicConfig, group, retention, topic};
+
+use crate::units;
 
 /// Floating point represents all smaller integers exactly.
 pub const MAX_EXACT_INTEGER: i64 = 1 << 53;
@@ -44,7 +44,9 @@ impl Scope {
     pub fn normalize_value(self, name: &str, value: &str) -> Result<String, &'static str> {
         let value = value.trim();
         if self == Scope::Quota {
-            let rate = value.replace('_', "").parse::<f64>().ok().filter(|rate| rate.is_finite() && *rate > 0.0);
+            let suffix = if name.ends_with("_percentage") { "%" } else { "/s" };
+            let number = value.strip_suffix(suffix).unwrap_or(value).trim_end();
+            let rate = number.replace('_', "").parse::<f64>().ok().filter(|rate| rate.is_finite() && *rate > 0.0);
             return match rate {
                 Some(rate) => Ok(rate.to_string()),
                 None if name.ends_with("_byte_rate") => units::bytes_per_second(value)
@@ -90,18 +92,34 @@ impl Scope {
     }
 }
 
-/// Reads `KEY=VALUE` of a topic or group from a flag, and converts a duration or size. Other values stay as they are.
-pub fn setting_with_units(text: &str) -> Result<(String, String), String> {
-    let (key, value) = key_value(text)?;
-    let kind = TopicConfig::key(&key).or_else(|| GroupSettings::key(&key)).map(|it| it.kind);
-    let is_integer = matches!(kind, Some(ConfigKind::Int { .. } | ConfigKind::IntOr { .. } | ConfigKind::Long { .. }));
-    let converted = with_unit(&key, &value).ok().filter(|_| is_integer && value.ends_with(char::is_alphabetic));
-    Ok((key, converted.map_or(value, |number| number.to_string())))
+/// Reads the value of a topic's or group's setting from a flag or a form, and converts a duration or size. Values that
+/// are no integers stay as they are.
+///
+/// # Errors
+/// The value is not understood, or it is a retention so short that its unit has probably been forgotten.
+pub fn typed_value(name: &str, value: &str) -> Result<String, String> {
+    let (kind, value) = (TopicConfig::key(name).or_else(|| GroupSettings::key(name)).map(|it| it.kind), value.trim());
+    if !matches!(kind, Some(ConfigKind::Int { .. } | ConfigKind::IntOr { .. } | ConfigKind::Long { .. })) {
+        return Ok(value.to_owned());
+    }
+    match integer(value) {
+        Some(ms @ 1..1_000) if name == topic::RETENTION_MS.name() => {
+            Err(format!("say for how long with a unit, as in {ms}d, {ms}h or {ms}ms"))
+        }
+        Some(bytes @ 1..1_000) if name == topic::RETENTION_BYTES.name() => {
+            Err(format!("say how much with a unit, as in {bytes}GB, {bytes}MB or {bytes}B"))
+        }
+        number => match number.map_or_else(|| with_unit(name, value), Ok) {
+            Ok(number) => Ok(number.to_string()),
+            Err(expected) => Err(format!("“{value}” is not understood: {name} is {expected}")),
+        },
+    }
 }
 
 /// Converts a duration or size to the unit with which the setting's name ends.
 fn with_unit(name: &str, value: &str) -> Result<i64, &'static str> {
     match name.rsplit('.').next() {
+        Some("ms" | "bytes") if ["forever", "no limit"].iter().any(|word| word.eq_ignore_ascii_case(value)) => Ok(-1),
         Some("ms") => age_ms(value)
             .filter(|ms| *ms < MAX_EXACT_INTEGER && !may_group_thousands(value))
             .ok_or("an integer, or a duration such as 30s, 5min, 12h or 7d"),
@@ -157,4 +175,28 @@ pub fn normalize_entity(mut entity: QuotaEntity) -> QuotaEntity {
 pub fn is_operational(name: &str) -> bool {
     let throttles = [topic::LEADER_REPLICATION_THROTTLED_REPLICAS, topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS];
     throttles.iter().any(|throttle| throttle.name() == name) || name == topic::RESTORE_TIMESTAMP_MS.name()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_retention_needs_its_unit() {
+        for (name, typed, expected) in [
+            ("retention.ms", "3", None),
+            ("retention.ms", "3 ms", Some("3")),
+            ("retention.ms", "1.5 Days", Some("129600000")),
+            ("retention.ms", "1 year", Some("31536000000")),
+            ("retention.ms", "Forever", Some("-1")),
+            ("retention.ms", "9223372036854775807", Some("9223372036854775807")),
+            ("retention.ms", "1M", None),
+            ("retention.bytes", "10", None),
+            ("retention.bytes", "10 bytes", Some("10")),
+            ("segment.ms", "3", Some("3")),
+            ("cleanup.policy", " compact ", Some("compact")),
+        ] {
+            assert_eq!(typed_value(name, typed).ok().as_deref(), expected, "{name}={typed}");
+        }
+    }
 }

@@ -1,3 +1,4 @@
+use raftsman_changes::ChangeError;
 use raftsman_client::{ClientError, PlanError};
 use raftsman_config::ConfigError;
 use raftsman_queues::QueueError;
@@ -40,6 +41,25 @@ impl From<PlanError> for Failure {
         match error {
             PlanError::Client(error) => error.into(),
             PlanError::NothingToShift(_) => Failure::Usage(error.to_string()),
+        }
+    }
+}
+
+impl From<ChangeError> for Failure {
+    fn from(error: ChangeError) -> Failure {
+        match error {
+            ChangeError::Client(error) => error.into(),
+            ChangeError::Invalid(message) => Failure::Usage(message),
+            ChangeError::NeedsPartition => {
+                Failure::Usage(format!("{error}: add --partition. A Unix time begins with @"))
+            }
+            ChangeError::NeedsTopic(why) => {
+                Failure::Message(format!("{why}; name the topics to reset with --topic TOPIC"))
+            }
+            ChangeError::Outdated(why) => Failure::Message(format!("{why}; run the command again")),
+            ChangeError::NotFound(_) | ChangeError::Rejected(_) | ChangeError::BeyondEnd { .. } => {
+                Failure::Message(error.to_string())
+            }
         }
     }
 }

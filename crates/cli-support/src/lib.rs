@@ -13,7 +13,6 @@ pub mod private_file;
 pub mod saved_credentials;
 pub mod schema_registry;
 pub mod signals;
-pub mod units;
 pub mod visibility;
 
 /// Parses the arguments of one command, for tests.

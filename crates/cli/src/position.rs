@@ -2,17 +2,12 @@
 
 use std::time::SystemTime;
 
+use raftsman_changes::ChangeError;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::parse_datetime;
-use raftsman_cli_support::output::complain;
-use raftsman_client::{Adjustment, Client, OffsetAt, OffsetPlan, Offsets, ResetTo};
-use raftsman_schemas::readable::{age_ms, may_mean_months, relative_time_ms, timestamp_text, unix_time_ms};
-use raftsman_types::{TopicPartition, WallTime};
-
-/// March 2011. A round number below it, such as 1000000000, is meant as a large offset.
-const EARLIEST_UNIX_TIME_MS: i64 = 1_300_000_000_000;
-/// How far the user's clock or time zone may be ahead.
-const MAX_AHEAD_MS: i64 = 86_400_000;
+use raftsman_client::{OffsetAt, ResetTo};
+use raftsman_schemas::readable::{age_ms, may_mean_months, relative_time_ms, unix_time_ms};
+use raftsman_types::WallTime;
 
 pub fn now_ms() -> i64 {
     WallTime::from(SystemTime::now()).0
@@ -77,28 +72,12 @@ pub fn is_reversed(from: ResetTo, until: ResetTo) -> bool {
     }
 }
 
-/// The offsets of a position, and a message if it is an offset beyond every partition. Shifts count from `current`.
-pub async fn plan(
-    client: &Client,
-    partitions: Vec<TopicPartition>,
-    position: ResetTo,
-    current: &Offsets,
-) -> Result<(OffsetPlan, Option<String>), Failure> {
-    let plan = client.plan_reset(partitions.clone(), position, current).await?;
-    let is_beyond = plan.values().all(|(_, adjustment)| matches!(adjustment, Some(Adjustment::AfterEnd { .. })));
-    let highest_end = plan.values().map(|(offset, _)| *offset).max().filter(|_| is_beyond);
-    let (ResetTo::Offset(number), Some(end)) = (position, highest_end) else { return Ok((plan, None)) };
-    let Some(time) = as_time(number, end, now_ms()) else {
-        return Ok((plan, Some(format!("offset {number} is beyond every partition: the highest end offset is {end}"))));
-    };
-    complain!("Reading {number} as the time {}.", timestamp_text(time).unwrap_or_default());
-    Ok((client.plan_at(partitions, OffsetAt::Time(time)).await?, None))
-}
-
-/// Interprets a number as a Unix time, but only if it is a plausible time and far above the highest end offset.
-fn as_time(number: i64, highest_end: i64, now_ms: i64) -> Option<i64> {
-    let is_plausible = |time: &i64| (EARLIEST_UNIX_TIME_MS..now_ms + MAX_AHEAD_MS).contains(time);
-    unix_time_ms(&number.to_string()).filter(is_plausible).filter(|_| number / 10 > highest_end)
+/// For `map_err`: adds the command's `advice` if an offset is beyond every partition.
+pub fn beyond_end(advice: &str) -> impl FnOnce(ChangeError) -> Failure {
+    move |error| match error {
+        ChangeError::BeyondEnd { .. } => Failure::Message(format!("{error}. {advice}")),
+        error => error.into(),
+    }
 }
 
 #[cfg(test)]
@@ -145,16 +124,5 @@ mod tests {
             assert!(is_reversed(at(late), at(early)) && !is_reversed(at(early), at(late)), "{early}");
         }
         assert!(!is_reversed(at("+5"), at("-5")) && !is_reversed(at("1700000000000"), at("1700000001")));
-    }
-
-    #[test]
-    fn only_a_number_far_beyond_the_log_is_a_unix_time() {
-        let now = 1_800_000_000_000;
-        for number in [1_700_000_000, 1_700_000_000_000, 1_700_000_000_000_000, 1_700_000_000_000_000_000] {
-            assert_eq!(as_time(number, 100, now), Some(1_700_000_000_000));
-        }
-        for (number, end) in [(1_700_000_000, 1_600_000_000), (1_000_000_000, 9), (2_000_000_000, 9), (i64::MAX, 9)] {
-            assert_eq!(as_time(number, end, now), None, "{number}");
-        }
     }
 }

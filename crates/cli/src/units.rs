@@ -1,10 +1,19 @@
 //! Rates, sizes and durations on the command line.
 
+use raftsman_changes::values::typed_value;
+use raftsman_cli_support::kafka::key_value;
 pub use raftsman_types::{size, span};
+
+/// Reads `KEY=VALUE` of a topic or group, and converts a duration or size.
+pub fn setting_with_units(text: &str) -> Result<(String, String), String> {
+    let (key, value) = key_value(text)?;
+    let value = typed_value(&key, &value)?;
+    Ok((key, value))
+}
 
 /// Reads `50000000`, `50MB`, `50 MiB/s` and the like as bytes per second.
 pub fn rate(text: &str) -> Result<i64, String> {
-    raftsman_cli_support::units::bytes_per_second(text)
+    raftsman_changes::units::bytes_per_second(text)
         .ok_or_else(|| "expected bytes per second, like 50000000 or 50MB".to_owned())
 }
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use raftsman_changes::principals::{check_user_deletion, new_user_name, user_name};
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::{Format, confirm, printable};
 use raftsman_cli_support::failure::Failure;
@@ -13,7 +14,7 @@ use raftsman_cli_support::private_file::read_password;
 use raftsman_client::{Client, QuotaFilter};
 use raftsman_metadata::{Operation, Resource};
 use raftsman_sasl::SCRAM_ITERATIONS;
-use raftsman_types::ScramMechanism;
+use raftsman_types::{ErrorCode, ScramMechanism};
 use rand::distr::{Alphanumeric, SampleString};
 use serde_json::json;
 
@@ -50,7 +51,7 @@ enum Action {
     SetPassword(Password),
     /// Delete a user's password and delegation tokens, and close its connections. Its ACLs stay.
     Delete {
-        #[arg(value_parser = name)]
+        #[arg(value_parser = user_name)]
         user: String,
         /// Do not ask for confirmation.
         #[arg(short, long)]
@@ -60,16 +61,11 @@ enum Action {
 
 #[derive(Debug, Args)]
 struct Password {
-    #[arg(value_parser = name)]
+    #[arg(value_parser = user_name)]
     user: String,
     /// Read the password from this file, or from standard input for -, instead of generating one.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
-}
-
-fn name(text: &str) -> Result<String, &'static str> {
-    let name = text.trim().strip_prefix("User:").unwrap_or(text.trim());
-    if name.is_empty() { Err("expected a user's name") } else { Ok(name.to_owned()) }
 }
 
 pub fn run(Arguments { action, format, cluster }: &Arguments) -> Result<ExitCode, Failure> {
@@ -103,6 +99,9 @@ fn missing(user: &str) -> Failure {
 
 async fn set(client: &Client, arguments: &Password, is_new: bool, format: Format) -> Result<(), Failure> {
     let user = &arguments.user;
+    if is_new {
+        new_user_name(user).map_err(|why| Failure::Usage(why.to_owned()))?;
+    }
     let given = arguments.password_file.as_deref().map(read_password).transpose()?;
     let existing = client.scram_of(user).await?;
     match (is_new, existing.is_empty()) {
@@ -141,8 +140,10 @@ async fn delete(client: &Client, user: &str, is_confirmed: bool, servers: &str, 
         return Err(missing(user));
     }
     let principal = format!("User:{user}");
-    if client.describe_caller().await.is_ok_and(|caller| *caller.principal == *principal) {
-        return Err(Failure::Message("this is your own user; delete it as another administrator".to_owned()));
+    match client.describe_caller().await {
+        // Kafka does not tell a client its principal.
+        Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+        caller => check_user_deletion(user, &caller?.principal)?,
     }
     confirm(is_confirmed, &format!("Delete user {} from {servers}", printable(user)))?;
     for mechanism in existing.iter().filter_map(|it| ScramMechanism::from_code(it.mechanism)) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use raftsman_changes::topics::is_internal;
 use raftsman_env::time::sleep;
 use raftsman_http::query::Query;
 use raftsman_http::response::{HandlerResult, Json};
@@ -17,11 +18,10 @@ use serde_json::{Value, json};
 use crate::Shared;
 use crate::feed::now_ms;
 use crate::partition_health::PartitionHealth;
-use crate::topics::is_internal;
 use crate::user::ConsoleUser;
 
-/// How long the page waits for a change before it asks again. Proxies give up after a minute.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(25);
+/// How long a request waits for a change. The page takes a longer silence for a hung node.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Changes within this time are sent together.
 const GATHERING: Duration = Duration::from_millis(20);
 /// The most topics with a problem that are named.
@@ -48,6 +48,7 @@ pub(crate) async fn cluster(State(console): State<Shared>, user: ConsoleUser, qu
     view["inContact"] = is_in_contact.into();
     view["mayWrite"] = console.may_write.into();
     view["enforcesAcls"] = console.authorizer.is_enforcing().into();
+    view["isRestricted"] = console.authorizer.restricts(&console.metadata.load(), &user.caller).into();
     if let Principal::User(name) = &user.caller.principal
         && user.caller.principal != Principal::anonymous()
     {

@@ -7,10 +7,9 @@ use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult};
 use raftsman_metadata::{Operation, Resource};
 
-use crate::records;
 use crate::records::{Place, Status};
 use crate::user::ConsoleUser;
-use crate::{Shared, produce, queues};
+use crate::{Shared, produce, queues, records};
 
 pub(crate) async fn resend(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (mut record, status) = records::find(&console, &user, &Place::of(&query)?).await?;
@@ -41,7 +40,7 @@ async fn failed_record(
     console.authorize(&user.caller, Operation::Read, Resource::Topic(&origin.topic))?;
     let offset =
         origin.offset.ok_or_else(|| Failure::bad_request("the dead letter has no value and names no offset"))?;
-    let place = Place { topic: origin.topic.clone(), partition: origin.partition, offset };
+    let place = Place { topic: origin.topic.clone(), topic_id: None, partition: origin.partition, offset };
     let (record, status) = records::find(console, user, &place).await?;
     if !Origin::may_have_failed(&record, status, failed_ms) {
         return Err(Failure::bad_request(format!(

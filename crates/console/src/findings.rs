@@ -1,14 +1,17 @@
 //! The findings of `raftsman health`, checked with the permissions of the console user.
 
+use std::collections::BTreeSet;
+
 use axum::extract::State;
 use raftsman_client::Client;
 use raftsman_client::group_lag::{Stall, StallCause};
 use raftsman_conditions::table::{GROUP_STALLED, GROUP_WITHOUT_MEMBERS, HIDDEN, NO_WORKERS};
-use raftsman_conditions::{Condition, Finding, Kind, diagnose};
+use raftsman_conditions::{Condition, Finding, Kind, Remedy, diagnose};
 use raftsman_health::{Check, Report, Strictness, View, is_from_metadata, with_timeout};
 use raftsman_http::query::Query;
 use raftsman_http::response::{HandlerResult, Json};
 use raftsman_metadata::Resource;
+use raftsman_settings::group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME;
 use raftsman_types::{listed, span};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
@@ -45,7 +48,15 @@ pub(crate) async fn health(State(console): State<Shared>, user: ConsoleUser, que
     report.conditions.extend((!may_check).then(|| Condition::new(&HIDDEN, denied)));
     let image = console.metadata.load();
     let is_hidden = |name: &str| image.topic_by_name(name).is_some() && !user.may_describe(Resource::Topic(name));
-    let mut findings = Vec::from_iter(report.findings().iter().map(|finding| describe(finding, &is_hidden)));
+    let with_queues = |finding: &Finding| {
+        let groups = BTreeSet::from_iter(finding.conditions.iter().flat_map(|it| &it.groups).map(|name| &**name));
+        let is_queue = |name: &&str| image.group_setting(name, ERRORS_DEADLETTERQUEUE_TOPIC_NAME).is_some();
+        let queues = groups.into_iter().filter(is_queue).filter(|name| user.may_describe(Resource::Group(name)));
+        let mut view = describe(finding, &is_hidden);
+        view["queues"] = queues.take(MAX_NAMED_GROUPS).collect();
+        view
+    };
+    let mut findings = Vec::from_iter(report.findings().iter().map(with_queues));
     let unattended = report.conditions.iter().filter(|condition| condition.kind == &NO_WORKERS);
     let unattended = Vec::from_iter(unattended.flat_map(|condition| &condition.groups));
     let mut stalled = console.history.stalled_groups(&user);
@@ -58,13 +69,18 @@ fn describe(finding: &Finding, is_hidden: &dyn Fn(&str) -> bool) -> Value {
     let lines = finding.details();
     let mut details = Vec::from_iter(lines.iter().map(|line| redact(line, is_hidden)));
     details.dedup();
+    let remedies = finding.remedies().into_iter().map(|remedy| match remedy {
+        Remedy::General(_) => finding.kind.remedy.to_owned(),
+        Remedy::Specific(text) => text,
+    });
     json!({
         "condition": finding.kind.name,
         "kind": finding.kind.category(),
         "severity": finding.kind.severity.name(),
         "title": finding.title,
         "details": details,
-        "remedy": finding.remedy(),
+        "remedy": remedies.reduce(|all, next| format!("{all}. {next}")),
+        "manual": finding.kind.docs_command(),
         "isFromMetadata": is_from_metadata(finding.kind),
     })
 }

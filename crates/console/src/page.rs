@@ -29,6 +29,7 @@ const FILES: &[(&str, &str, &str)] = files! {
     "clients.js": SCRIPT,
     "cluster.js": SCRIPT,
     "columns.js": SCRIPT,
+    "csv.js": SCRIPT,
     "dead-letters.js": SCRIPT,
     "diff.js": SCRIPT,
     "dom.js": SCRIPT,
@@ -62,13 +63,13 @@ const FILES: &[(&str, &str, &str)] = files! {
     "records.js": SCRIPT,
     "schema-form.js": SCRIPT,
     "schemas.js": SCRIPT,
+    "search.js": SCRIPT,
     "server.js": SCRIPT,
     "settings.js": SCRIPT,
     "sso.js": SCRIPT,
     "theme.js": SCRIPT,
     "topic-forms.js": SCRIPT,
     "topics.js": SCRIPT,
-    "units.js": SCRIPT,
     "users.js": SCRIPT,
 };
 
@@ -95,7 +96,7 @@ mod tests {
     #[test]
     fn the_page_is_small_and_loads_nothing_from_elsewhere() {
         let bytes: usize = FILES.iter().map(|(_, _, text)| text.len()).sum();
-        assert!(bytes <= 300 << 10, "{bytes} bytes");
+        assert!(bytes <= 320 << 10, "{bytes} bytes");
         for (name, _, text) in FILES {
             let text = text.replace("http://www.w3.org/2000/svg", "");
             for foreign in ["http://", "https://", "url(//", "innerHTML", "insertAdjacentHTML", "eval(", " style=\""] {

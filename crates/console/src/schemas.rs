@@ -211,7 +211,7 @@ impl Subjects<'_> {
         let mut reading = json!({ "reader": reader.number, "writer": writer.number });
         match (self.0.parse(registry, reader), self.0.parse(registry, writer)) {
             (Ok(reader), Ok(writer)) => {
-                let problems = reader.problems_reading(&writer).into_iter().take(PROBLEMS);
+                let problems = reader.misreadings(&writer).into_iter().take(PROBLEMS);
                 reading["problems"] = problems.map(|it| json!([it.path, it.explanation])).collect();
             }
             (Err(why), _) | (_, Err(why)) => reading["unknown"] = why.into(),
@@ -293,8 +293,9 @@ pub(crate) async fn sample_value(State(console): State<Shared>, user: ConsoleUse
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use raftsman_http::schemas::sample::Sample;
+
+    use super::*;
 
     #[tokio::test]
     async fn subjects_that_the_caller_may_not_read_are_named_nowhere() {

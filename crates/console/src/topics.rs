@@ -1,12 +1,14 @@
 //! Topics: the list, and one with its partitions and settings.
 
 use axum::extract::State;
+use axum::http::StatusCode;
+use raftsman_changes::topics::is_internal;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
 use raftsman_metadata::{ConfigResource, MetadataImage, Operation, RemoteLog, RemoteLogUse, Resource, TopicImage};
-use raftsman_settings::{ConfigKey, TopicConfig};
-use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition, is_internal_topic};
+use raftsman_settings::{ConfigKey, TopicConfig, node};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
 
 use crate::Shared;
@@ -44,11 +46,6 @@ fn retention(console: &Shared, user: &ConsoleUser, image: &MetadataImage, topic:
     let limit = |value: i64| Some(value).filter(|value| config.cleanup_policy.delete && (0..i64::MAX).contains(value));
     let (ms, bytes) = (limit(config.retention_ms), limit(config.retention_bytes));
     Some(json!({ "ms": ms, "bytes": bytes, "isCompacted": config.cleanup_policy.compact }))
-}
-
-/// Whether the cluster keeps its own state in the topic. Kafka's protocol does not mark the registry's topic.
-pub(super) fn is_internal(name: &str) -> bool {
-    is_internal_topic(name) || name == raftsman_schemas::registry::TOPIC
 }
 
 fn summary(image: &MetadataImage, topic: &TopicImage, disks: &Disks) -> Value {
@@ -127,6 +124,7 @@ pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, quer
     });
     let mut view = summary(&image, topic, &disks);
     view["id"] = topic.id.to_string().into();
+    view["recoveryMs"] = node::DELETED_TOPIC_RETENTION_MS.value_in(&console.static_settings).into();
     view["partitionList"] = partitions.collect();
     Ok(Json(view))
 }
@@ -136,6 +134,22 @@ pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, quer
 pub(super) fn find<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a TopicImage, Failure> {
     let missing = || Failure::not_found(format!("there is no topic {name:?}; it may have been deleted"));
     image.topic_by_name(name).map(|topic| &**topic).ok_or_else(missing)
+}
+
+/// Like [`find`], but fails if the page has shown an earlier topic of this name, whose ID is `shown`.
+pub(super) fn find_same<'a>(
+    image: &'a MetadataImage,
+    name: &str,
+    shown: Option<&str>,
+) -> Result<&'a TopicImage, Failure> {
+    let topic = find(image, name)?;
+    if shown.is_some_and(|id| id != topic.id.to_string()) {
+        return Err(Failure::new(
+            StatusCode::CONFLICT,
+            format!("{name} was recreated meanwhile, so this is out of date"),
+        ));
+    }
+    Ok(topic)
 }
 
 /// The settings of a topic.

@@ -10,6 +10,8 @@ use raftsman_config::Endpoint;
 use raftsman_net::{Security, connect, join_host_port};
 use tokio::time::timeout;
 
+const IF_PORT_CLOSED: &str = "Start the broker. If it is running, check its `advertised.listeners`";
+
 #[derive(Debug, Default)]
 pub struct Reachability {
     reached: usize,
@@ -21,6 +23,8 @@ struct Unreachable {
     node_id: i32,
     address: String,
     cause: String,
+    /// Whether the host has responded that nothing listens at the port.
+    is_port_closed: bool,
     /// Whether nothing listens at a loopback address. That is how a container sees the published ports of the others.
     is_unused_loopback: bool,
 }
@@ -48,12 +52,13 @@ impl Reachability {
 
     pub fn conditions(&self) -> Vec<Condition> {
         let mut conditions = Vec::new();
-        for Unreachable { node_id, address, cause, .. } in &self.unreachable {
+        for Unreachable { node_id, address, cause, is_port_closed, .. } in &self.unreachable {
             conditions.push(Condition::new(&NOT_CHECKED, format!("node {node_id} at {address}")).on_node(*node_id));
             if self.is_outage() {
                 let message =
                     format!("clients on this host reach other brokers, but not node {node_id} at {address}: {cause}");
-                conditions.push(Condition::new(&UNREACHABLE, message).on_node(*node_id));
+                let condition = Condition::new(&UNREACHABLE, message).on_node(*node_id);
+                conditions.push(if *is_port_closed { condition.with_remedy(IF_PORT_CLOSED) } else { condition });
             }
         }
         conditions
@@ -72,7 +77,8 @@ async fn probe(client: &Client, broker: &NodeDescription) -> Option<Unreachable>
     let address = join_host_port(&broker.host, port);
     let is_loopback = Endpoint::parse(&format!("ANY://{address}")).is_some_and(|endpoint| endpoint.is_loopback());
     let is_unused_loopback = is_loopback && error.kind() != ErrorKind::TimedOut;
-    Some(Unreachable { node_id: broker.node_id, address, cause: error.to_string(), is_unused_loopback })
+    let is_port_closed = error.kind() == ErrorKind::ConnectionRefused;
+    Some(Unreachable { node_id: broker.node_id, address, cause: error.to_string(), is_port_closed, is_unused_loopback })
 }
 
 #[cfg(test)]
@@ -84,7 +90,13 @@ mod tests {
         for (reached, is_unused_loopback, fails) in
             [(0, false, false), (0, true, false), (1, true, false), (1, false, true), (2, true, true), (2, false, true)]
         {
-            let broker = Unreachable { node_id: 3, address: "h:1".into(), cause: String::new(), is_unused_loopback };
+            let broker = Unreachable {
+                node_id: 3,
+                address: "h:1".into(),
+                cause: String::new(),
+                is_port_closed: false,
+                is_unused_loopback,
+            };
             let conditions = Reachability { reached, unreachable: vec![broker] }.conditions();
             assert_eq!(conditions[0].kind, &NOT_CHECKED);
             assert_eq!(conditions.iter().any(|it| it.kind.severity.fails()), fails, "{reached} {is_unused_loopback}");

@@ -116,6 +116,15 @@ impl Schema {
         in_dialect!(self, it => it.record_name(payload))
     }
 
+    /// [`problems_reading`](Self::problems_reading), and the values that would be read as other ones. Registries accept
+    /// those.
+    pub fn misreadings(&self, writer: &Schema) -> Vec<Incompatibility> {
+        match (self, writer) {
+            (Schema::Avro(reader), Schema::Avro(writer)) => reader.misreadings(writer),
+            _ => self.problems_reading(writer),
+        }
+    }
+
     pub fn problems_reading(&self, writer: &Schema) -> Vec<Incompatibility> {
         match (self, writer) {
             (Schema::Avro(reader), Schema::Avro(writer)) => reader.problems_reading(writer),

@@ -25,6 +25,8 @@ pub enum Need {
     /// A Go toolchain.
     Go,
     Chromium,
+    /// LibreOffice Calc.
+    Spreadsheet,
     Faketime,
     /// A running daemon, docker-compose 1.29 and Compose 2.
     Docker,
@@ -82,6 +84,7 @@ impl Need {
             Need::Jq => "jq",
             Need::Go => "go",
             Need::Chromium => "chromium",
+            Need::Spreadsheet => "spreadsheet",
             Need::Faketime => "faketime",
             Need::Docker => "docker",
             Need::Root => "root",

@@ -203,7 +203,7 @@ fn the_largest_bodies_and_lists_fit() {
         ("user", "{'password':'p','mechanisms':[<<'a',>>'']}", MIB / 2, 2),
         ("create-acls", rules, MIB / 2, 2),
         ("delete-acls", rules, MIB / 2, 2),
-        ("quota", "{'entity':{'user':'u'},'limits':{<<'@':1,>>'':1}}", MIB / 2, 2),
+        ("quota", "{'entity':{'user':'u'},'limits':{<<'@':'1',>>'':'1'}}", MIB / 2, 2),
     ] {
         flood(node.console, &format!("POST /api/{route}?name=t"), &filled(template, bytes), clients);
     }

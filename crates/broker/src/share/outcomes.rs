@@ -122,11 +122,17 @@ impl Outcomes {
         let Some(episode) = self.current(now) else { return all };
         let within = format!("on node {node} within the last {}", since(episode.began));
         if has_jobs && episode.dead_letters > 0 && all.iter().all(|it| it.kind != &JOBS_FAILING) {
-            let message = format!("{} jobs have become dead letters {within}", episode.dead_letters);
+            let message = match episode.dead_letters {
+                1 => format!("1 job has become a dead letter {within}"),
+                count => format!("{count} jobs have become dead letters {within}"),
+            };
             all.push(Condition::new(&JOBS_DIED, message).aged(now.duration_since(episode.began)));
         }
         if episode.abandoned > 0 {
-            let message = format!("{} failed records were given up without dead letters {within}", episode.abandoned);
+            let message = match episode.abandoned {
+                1 => format!("1 failed record was given up without a dead letter {within}"),
+                count => format!("{count} failed records were given up without dead letters {within}"),
+            };
             all.push(Condition::new(&JOBS_ABANDONED, message).aged(now.duration_since(episode.began)));
         }
         all

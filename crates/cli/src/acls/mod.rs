@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{ArgGroup, Args, Subcommand};
+use raftsman_changes::principals::principal;
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::{Format, confirm, printable};
 use raftsman_cli_support::failure::Failure;
@@ -126,14 +127,6 @@ struct Grant {
     /// Only from this IP address or network.
     #[arg(long, value_name = "ADDRESS", value_parser = host)]
     host: Option<String>,
-}
-
-fn principal(text: &str) -> Result<String, &'static str> {
-    let (kind, name) = text.trim().split_once(':').unwrap_or(("User", text.trim()));
-    match ["User", "Group"].into_iter().find(|known| known.eq_ignore_ascii_case(kind)) {
-        Some(kind) if !name.is_empty() => Ok(format!("{kind}:{name}")),
-        _ => Err("expected NAME, User:NAME or Group:NAME"),
-    }
 }
 
 fn operation(text: &str) -> Result<Operation, String> {

@@ -6,7 +6,11 @@ mod printer;
 
 use std::process::ExitCode;
 
+use bounded::BoundedRead;
 use clap::Args;
+use printer::Printer;
+use raftsman_changes::position::{Resolved, resolve};
+use raftsman_changes::topics::{LogRanges, check_not_recreated};
 use raftsman_cli_support::delivery::has_reader_exited;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
@@ -22,10 +26,8 @@ use raftsman_types::ErrorCode;
 
 use crate::client_arguments::ClientArguments;
 use crate::denial::explained;
-use crate::position::{is_reversed, now_ms, plan, position};
-use crate::topics::lookup::{LogRanges, check_not_recreated, find_partitions, find_topic};
-use bounded::BoundedRead;
-use printer::Printer;
+use crate::position::{is_reversed, now_ms, position};
+use crate::topics::lookup::{find_partitions, find_topic};
 
 #[derive(Debug, Args)]
 #[command(after_help = r#"Records with an Avro, Protobuf or JSON schema are shown and filtered as JSON.
@@ -152,7 +154,7 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
     for ((at, from), end) in starts.into_iter().zip(ends.into_values()) {
         bounded.read(&at, from..end).await?;
     }
-    check_not_recreated(client, &arguments.topic, &topic, "the records may be of both topics").await?;
+    check_not_recreated(client, &arguments.topic, topic.id, "the records may be of both topics").await?;
     let mut omissions = bounded.omissions;
     omissions.extend(ranges.check_complete().err().map(|why| why.to_string()));
     omissions.dedup();
@@ -170,7 +172,10 @@ async fn offsets_at(
     options: ScanOptions,
 ) -> Result<Offsets, Failure> {
     let ResetTo::Shift(count) = position else {
-        let (plan, beyond) = plan(client, ranges.ends.keys().cloned().collect(), position, &ranges.ends).await?;
+        let partitions = ranges.ends.keys().cloned().collect();
+        let Resolved { offsets: plan, note, beyond_end: beyond } =
+            resolve(client, partitions, position, &ranges.ends, now_ms()).await?;
+        note.inspect(|note| complain!("{note}"));
         beyond.iter().for_each(|why| complain!("WARN {why}"));
         return Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect());
     };

@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use raftsman_changes::topics::is_internal;
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
@@ -27,7 +28,7 @@ use super::read::{Reader, choose_broker};
 use super::report::{Report, Status};
 use super::risk::Flag;
 use super::source::{Source, UNCHANGED};
-use super::spec::{Problem, Spec, Subject, is_internal};
+use super::spec::{Problem, Spec, Subject};
 use super::state::State;
 
 /// Wrong flags already exit with 2.

@@ -4,6 +4,7 @@ use std::io::{Write, stdout};
 use std::process::ExitCode;
 
 use clap::{Args, ValueEnum};
+use raftsman_changes::values::is_operational;
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
@@ -17,7 +18,6 @@ use super::read::{Reader, choose_broker};
 use super::render::render;
 use super::spec::{PARTIAL_KEY, Spec, Subject, Topic};
 use super::state::{State, TopicState};
-use super::values::is_operational;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Internal topics, default values and the throttles of reassignments are left out.

@@ -23,11 +23,9 @@ mod spec;
 mod state;
 #[cfg(test)]
 mod tests;
-mod values;
 mod yaml;
 
 pub(crate) use execute::{creation as acl_creation, filter as acl_filter};
 pub(crate) use identity::read_identity;
 pub(crate) use lockout::locks_out;
 pub(crate) use spec::{Subject, operation_name, resource_key};
-pub use values::setting_with_units;

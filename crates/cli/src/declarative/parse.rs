@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_changes::topics::is_internal;
+use raftsman_changes::values::{Scope, boolean, integer, normalize_entity};
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::{Acl, Operation, PatternType, Permission, Resource, ResourceType};
 use raftsman_settings::syntax::{elements, similar};
 use raftsman_types::validate_topic_name;
 
-use super::spec::{
-    ENTITY_TYPES, Lines, PARTIAL_KEY, Settings, Spec, Subject, Topic, is_internal, operation_name, resource_key,
-};
-use super::values::{Scope, boolean, integer, normalize_entity};
+use super::spec::{ENTITY_TYPES, Lines, PARTIAL_KEY, Settings, Spec, Subject, Topic, operation_name, resource_key};
 use super::yaml::{Member, Mistake, Value, load, mistake};
 
 const SECTIONS: [&str; 4] = ["topics", "groups", "acls", "quotas"];

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use raftsman_changes::values::{Scope, is_operational};
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::output::count;
 use raftsman_client::QuotaEntity;
@@ -12,7 +13,6 @@ use raftsman_types::listed;
 use super::risk::{self, Flag, Protected, Risk};
 use super::spec::{ANY_USER, Problem, Settings, Spec, Subject, Topic};
 use super::state::{Config, State, TopicState};
-use super::values::{Scope, is_operational};
 
 #[derive(Debug, Default)]
 pub struct Plan {

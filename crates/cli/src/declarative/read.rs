@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use raftsman_changes::topics::is_internal;
+use raftsman_changes::values::{Scope, is_operational, normalize_entity};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::visibility::may_describe_any_topic;
 use raftsman_client::{Client, ClientError, DeleteAclsFilter, Lane, ResourceKind, link_status};
@@ -13,9 +15,8 @@ use raftsman_types::{ErrorCode, TopicPartition, listed};
 use tokio::time::{Instant, sleep};
 
 use super::risk;
-use super::spec::{Settings, Spec, Topic, is_internal};
+use super::spec::{Settings, Spec, Topic};
 use super::state::{Config, State, TopicState};
-use super::values::{Scope, is_operational, normalize_entity};
 
 /// With synonyms, the settings of a topic take about 4 kB of a response.
 const MAX_NAMES_PER_REQUEST: usize = 500;

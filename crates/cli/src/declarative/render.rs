@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_changes::values::MAX_EXACT_INTEGER;
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::{Acl, Operation, PatternType, Permission, ResourceType};
 
 use super::spec::{ENTITY_TYPES, Settings, Spec, Topic, operation_name, resource_key};
-use super::values::MAX_EXACT_INTEGER;
 use super::yaml::quoted;
 
 /// The lines of an entry, without its indentation.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use raftsman_changes::values::{Scope, integer};
 use raftsman_metadata::{Acl, PatternType, Permission, ResourceType};
 use raftsman_settings::{Guard, group, topic};
 
 use super::state::Config;
-use super::values::{Scope, integer};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flag {

@@ -6,7 +6,6 @@ use std::fmt;
 use raftsman_cli_support::dialog::printable;
 use raftsman_client::QuotaEntity;
 use raftsman_metadata::{Acl, Operation, PatternType, ResourceType};
-use raftsman_types::is_internal_topic;
 
 /// The types in a [`QuotaEntity`], in the order in which they are shown.
 pub const ENTITY_TYPES: [&str; 3] = ["user", "client-id", "ip"];
@@ -130,11 +129,6 @@ impl Lines {
         let of_key = problem.key.as_ref().and_then(|key| self.keys.get(&(subject.clone(), key.clone())));
         of_key.or_else(|| self.entries.get(subject)).copied()
     }
-}
-
-/// Whether the cluster keeps its own state in this topic.
-pub fn is_internal(topic: &str) -> bool {
-    is_internal_topic(topic) || topic == raftsman_schemas::registry::TOPIC
 }
 
 /// The key that names a resource of this type in an ACL. It is the flag of `kafka-acls`.

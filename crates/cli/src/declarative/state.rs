@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use raftsman_changes::values::Scope;
 use raftsman_client::{ConfigEntry, ConfigSource, QuotaEntity};
 use raftsman_metadata::Acl;
 use raftsman_settings::Guard;
 
 use super::spec::Settings;
-use super::values::Scope;
 
 /// The part of a cluster that has been read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

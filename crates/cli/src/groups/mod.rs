@@ -1,7 +1,6 @@
 //! `raftsman groups`: consumer, share and streams groups.
 
 mod history;
-pub mod lookup;
 pub mod report;
 mod reset;
 
@@ -10,7 +9,7 @@ use std::slice::from_ref;
 
 use clap::{Args, Subcommand};
 use history::history;
-use lookup::{check_inactive, find};
+use raftsman_changes::groups::{check_deletion, check_inactive, find};
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
@@ -118,6 +117,7 @@ async fn perform(client: &Client, action: &Action, servers: &str, format: Format
         Action::History { group } => history(client, group, format).await,
         Action::Reset(arguments) => reset(client, arguments, servers, format).await,
         Action::DeleteOffsets { group: name, topic: topics, yes } => {
+            check_deletion(client, name).await?;
             let group = existing(client, name).await?;
             if let Some(topic) = topics.iter().find(|topic| group.committed.keys().all(|at| *at.topic != ***topic)) {
                 return Err(Failure::Message(format!(
@@ -141,14 +141,12 @@ async fn delete(client: &Client, names: &[String], yes: bool, servers: &str, for
     // names go first, so that no visible group is deleted if one is misspelled.
     let (mut unknown, mut known) = (Vec::new(), Vec::new());
     for name in names {
+        check_deletion(client, name).await?;
         let Some(group) = find(client, name).await? else {
             unknown.push(name);
             continue;
         };
         check_inactive(&group)?;
-        if let Some(queue) = group.redriven_queue() {
-            complain!("WARN {name} records the redriven jobs of {queue}; a later redrive may repeat them");
-        }
         known.push(name);
     }
     confirm(yes, &format!("Delete {} with all offsets from {servers}", names.join(", ")))?;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use clap::Args;
 use futures::StreamExt;
+use raftsman_changes::topics::LogRanges;
 use raftsman_cli_support::dialog::{Format, printable};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
@@ -20,7 +21,6 @@ use raftsman_types::{ErrorCode, TopicPartition, WallTime, listed, span};
 use serde_json::{Value, json};
 
 use super::history::Causes;
-use crate::topics::lookup::LogRanges;
 
 const MAX_CONCURRENT_SCANS: usize = 16;
 /// The total timeout for all scans of one command.
@@ -52,7 +52,7 @@ impl Survey {
     async fn take(client: &Client, groups: Vec<Group>, check: StallCheck) -> Result<Survey, Failure> {
         let partitions = BTreeSet::from_iter(groups.iter().flat_map(Group::partitions));
         let ranges = LogRanges::ask(client, partitions.into_iter().cloned().collect()).await?;
-        let completeness = ranges.check_complete();
+        let completeness = ranges.check_complete().map_err(Failure::from);
         let mut lags = GroupLags { starts: ranges.starts, ends: ranges.ends, ..GroupLags::default() };
         for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
             if let Some((start, end)) = lags.starts.get(at).zip(lags.ends.get(at)) {

@@ -1,19 +1,16 @@
 //! `raftsman groups reset`.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
+use raftsman_changes::groups::{check_inactive, find};
+use raftsman_changes::reset::{self, ResetRequest};
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
-use raftsman_client::any_group::{Group, Kind};
-use raftsman_client::{Client, Offsets, ResetTo};
-use raftsman_types::{TopicId, TopicPartition};
+use raftsman_client::{Client, ResetTo};
 use serde_json::json;
 
-use super::lookup::{check_inactive, find};
-use crate::position::{plan, position};
-use crate::topics::lookup::{find_partitions, find_topic};
+use crate::position::{beyond_end, now_ms, position};
+use crate::topics::lookup::find_topic;
 
 #[derive(Debug, Args)]
 pub struct Reset {
@@ -39,37 +36,27 @@ pub struct Reset {
 pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Format) -> Result<(), Failure> {
     let name = &arguments.group;
     let group = find(client, name).await?;
-    let current = offsets_of(group.as_ref());
-    if arguments.topic.is_empty() && group.as_ref().is_some_and(|group| group.coverage.has_hidden_topics) {
-        let why = "also reads topics that you may not describe; --topic resets only the others";
-        return Err(Failure::Message(format!("group {name} {why}")));
+    for topic in &arguments.topic {
+        find_topic(client, topic).await?;
     }
-    let partitions = partitions_to_reset(client, arguments, &current).await?;
-    if partitions.is_empty() {
-        let why = if group.is_some() {
-            "has no offsets to move in the topics that you may describe"
-        } else {
-            "does not exist"
-        };
-        return Err(Failure::Message(format!("group {name} {why}; to give it offsets, add --topic TOPIC")));
+    if !arguments.dry_run {
+        group.iter().try_for_each(check_inactive)?;
     }
-    match &group {
-        None => complain!("WARN there is no group {name}, so the reset creates a consumer group"),
-        Some(group) if !arguments.dry_run => check_inactive(group)?,
-        Some(_) => {}
+    let request =
+        ResetRequest { group: name, to: arguments.to, topics: &arguments.topic, partitions: &arguments.partition };
+    let reset = reset::Reset::preview(client, &request, group.as_ref(), now_ms()).await;
+    let reset = reset.map_err(beyond_end("Nothing was changed; `--to end` skips all records"))?;
+    if group.is_none() {
+        complain!("WARN there is no group {name}, so the reset creates a consumer group");
     }
-    let topics = topic_ids(client, partitions.iter()).await?;
-    let (plan, beyond) = plan(client, partitions, arguments.to, &current).await?;
-    if let Some(why) = beyond {
-        return Err(Failure::Message(format!("{why}. Nothing was changed; `--to end` skips all records")));
-    }
-    let rows = plan.iter().map(|(at, (offset, adjustment))| {
+    reset.notes.iter().for_each(|note| complain!("{note}"));
+    let rows = reset.moves.iter().map(|(at, planned)| {
         json!({
             "topic": &*at.topic,
             "partition": at.partition,
-            "offset": current.get(at),
-            "new_offset": offset,
-            "note": adjustment.map(|adjustment| adjustment.to_string()),
+            "offset": planned.current,
+            "new_offset": planned.offset,
+            "note": planned.adjustment.map(|adjustment| adjustment.to_string()),
         })
     });
     format.rows(&["TOPIC", "PARTITION", "OFFSET", "NEW-OFFSET", "NOTE"], &Vec::from_iter(rows));
@@ -77,50 +64,7 @@ pub async fn reset(client: &Client, arguments: &Reset, servers: &str, format: Fo
         return Ok(());
     }
     confirm(arguments.yes, &format!("Reset group {name} on {servers}"))?;
-    if topic_ids(client, plan.keys()).await? != topics || offsets_of(find(client, name).await?.as_ref()) != current {
-        let why = format!("group {name} has committed other offsets meanwhile, or a topic was recreated");
-        return Err(Failure::Message(format!("{why}. Nothing was changed; run the command again")));
-    }
-    let offsets: Offsets = plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect();
-    group.map_or(Kind::Consumer, |group| group.kind).alter_offsets(client, name, &offsets).await?;
-    raftsman_queues::reset_journal(client, name, &offsets).await?;
-    complain!("Reset {} of group {name}.", count(offsets.len(), "offset"));
+    reset.apply(client, name).await?;
+    complain!("Reset {} of group {name}.", count(reset.moves.len(), "offset"));
     Ok(())
-}
-
-fn offsets_of(group: Option<&Group>) -> Offsets {
-    let committed = group.iter().flat_map(|group| &group.committed);
-    committed.map(|(at, committed)| (at.clone(), committed.offset)).collect()
-}
-
-async fn topic_ids<'a>(
-    client: &Client,
-    partitions: impl Iterator<Item = &'a TopicPartition>,
-) -> Result<Vec<TopicId>, Failure> {
-    let mut ids = Vec::new();
-    for topic in BTreeSet::from_iter(partitions.map(|at| &*at.topic)) {
-        ids.push(find_topic(client, topic).await?.id);
-    }
-    Ok(ids)
-}
-
-/// Includes the partitions without an offset, where a consumer would otherwise apply `auto.offset.reset`.
-async fn partitions_to_reset(
-    client: &Client,
-    arguments: &Reset,
-    current: &Offsets,
-) -> Result<Vec<TopicPartition>, Failure> {
-    let mut topics: Vec<&str> = arguments.topic.iter().map(String::as_str).collect();
-    if topics.is_empty() {
-        if matches!(arguments.to, ResetTo::Shift(_)) {
-            return Ok(current.keys().cloned().collect());
-        }
-        topics.extend(current.keys().map(|at| &*at.topic));
-        topics.dedup();
-    }
-    let mut partitions = Vec::new();
-    for topic in topics {
-        partitions.extend(find_partitions(client, topic, &arguments.partition).await?);
-    }
-    Ok(partitions)
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use raftsman_changes::topics::LogRanges;
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::count;
@@ -17,7 +18,7 @@ use super::lines::compact;
 use super::schemas::Schemas;
 use crate::progress::Progress;
 use crate::records::decoded::Data;
-use crate::topics::lookup::{LogRanges, find_partitions, is_compacted};
+use crate::topics::lookup::{find_partitions, is_compacted};
 
 const MAX_KEYS: usize = 2_000_000;
 

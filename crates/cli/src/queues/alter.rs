@@ -10,8 +10,8 @@ use raftsman_settings::{group, topic};
 use super::create::{advise_on_timeout, fit_dead_letters, name_flag};
 use super::lookup::{find, other_users};
 use super::topic_changes::{TopicChanges, job_settings};
-use crate::declarative::setting_with_units;
 use crate::position::duration_ms;
+use crate::units::setting_with_units;
 
 #[derive(Debug, Args)]
 #[command(after_help = "Settings without a flag stay as they are. Changes also apply to the jobs that already wait.")]

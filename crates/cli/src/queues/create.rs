@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use raftsman_changes::topics::LogRanges;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
@@ -13,9 +14,9 @@ use raftsman_types::ErrorCode;
 
 use super::lookup::load;
 use super::topic_changes::{TopicChanges, job_settings};
-use crate::declarative::setting_with_units;
 use crate::position::duration_ms;
-use crate::topics::lookup::{LogRanges, find_partitions};
+use crate::topics::lookup::find_partitions;
+use crate::units::setting_with_units;
 
 const DEAD_LETTER_RETENTION_MS: i64 = 30 * 86_400_000;
 /// Space for the headers that describe the failure.

@@ -1,6 +1,8 @@
 //! `raftsman queues delete`. The settings are removed last, so an interrupted deletion can be repeated.
 
 use clap::Args;
+use raftsman_changes::groups;
+use raftsman_changes::groups::check_inactive;
 use raftsman_cli_support::dialog::{Format, confirm, printable};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::complain;
@@ -12,8 +14,6 @@ use raftsman_settings::{group, topic};
 use raftsman_types::ErrorCode;
 
 use super::lookup::{find, other_users};
-use crate::groups::lookup;
-use crate::groups::lookup::check_inactive;
 
 #[derive(Debug, Args)]
 pub struct Delete {
@@ -40,7 +40,7 @@ pub async fn delete(client: &Client, arguments: &Delete, servers: &str, format: 
         format!("Unfinished jobs: {jobs}. Dead letters: {letters}. Delete group {name}{parts} from {servers}");
     confirm(arguments.yes, &question)?;
     // A worker may have started while the question was open.
-    lookup::find(client, name).await?.iter().try_for_each(check_inactive)?;
+    groups::find(client, name).await?.iter().try_for_each(check_inactive)?;
     // Delete the topics first. If the group were gone and a topic could not be deleted, the topic's finished jobs would
     // run again.
     for topic in &topics {

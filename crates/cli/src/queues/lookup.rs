@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use raftsman_changes::groups;
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::Client;
 use raftsman_client::any_group::{self, Kind};
 use raftsman_queues::{Queue, Selection};
 
-use crate::groups::lookup;
 use crate::groups::report::check_all_listed;
 
 pub async fn find(client: &Client, name: &str) -> Result<Queue, Failure> {
@@ -21,7 +21,7 @@ pub async fn find(client: &Client, name: &str) -> Result<Queue, Failure> {
 
 /// The queue need not exist, but no group of another type may have its name.
 pub async fn load(client: &Client, name: &str) -> Result<Queue, Failure> {
-    let group = lookup::find(client, name).await?;
+    let group = groups::find(client, name).await?;
     if let Some(kind) = group.as_ref().map(|group| group.kind).filter(|kind| *kind != Kind::Share) {
         return Err(Failure::Message(format!("{name} is a {} group, but a queue needs a share group", kind.name())));
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use raftsman_changes::groups::check_inactive;
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{count, say};
@@ -11,7 +12,6 @@ use raftsman_queues::{DeadLetters, Selection, Status, log_ranges};
 use serde_json::json;
 
 use super::lookup::{find, no_such_job, one_job};
-use crate::groups::lookup::check_inactive;
 
 /// Limits how long counting delays the confirmation prompt if there are very many dead letters.
 const MAX_COUNT_READS: usize = 400;

@@ -21,6 +21,8 @@ use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use authentication::requires_authentication;
+use backup::Backup;
 use clap::Args;
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::failure::Failure;
@@ -33,9 +35,7 @@ use raftsman_object_storage::{BucketConfig, InvalidBucket, ObjectBucket};
 use raftsman_settings::node;
 use raftsman_types::is_internal_topic;
 
-use crate::declarative::setting_with_units;
-use authentication::requires_authentication;
-use backup::Backup;
+use crate::units::setting_with_units;
 
 /// `raftsman restore`.
 #[derive(Debug, Args)]

@@ -1,6 +1,8 @@
 //! `raftsman topics`, except for the actions on deleted topics.
 
 use clap::{ArgGroup, Args, Subcommand};
+use raftsman_changes::retention::losses;
+use raftsman_changes::topics::{LogRanges, check_not_recreated, is_internal};
 use raftsman_cli_support::addressing::Target;
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
@@ -13,11 +15,12 @@ use raftsman_settings::syntax::similar;
 use raftsman_types::{ErrorCode, TopicPartition};
 use serde_json::{Value, json};
 
-use super::lookup::{LogRanges, check_not_recreated, find_topic, is_internal, resource};
-use super::storage::{add_storage, preview_deletion};
+use super::lookup::{find_topic, resource};
+use super::storage::add_storage;
 use super::trim::{Trim, trim};
-use crate::declarative::setting_with_units;
 use crate::denial::{Need, explained};
+use crate::position::now_ms;
+use crate::units::setting_with_units;
 
 const SUMMARY: [&str; 5] = ["TOPIC", "PARTITION-COUNT", "REPLICATION-FACTOR", "UNDER-REPLICATED", "OFFLINE"];
 
@@ -142,7 +145,7 @@ async fn delete(
     let mut confirmed = Vec::new();
     for topic in topics {
         let found = find_topic(client, topic).await?;
-        if is_internal(topic, &found) && !includes_internal {
+        if is_internal(topic) && !includes_internal {
             return Err(Failure::Message(format!(
                 "{topic} is an internal topic, in which the cluster keeps its own state, so nothing was deleted. To \
                  remove a group or a subject, use `raftsman groups delete` or `raftsman schemas delete`. --force \
@@ -153,7 +156,7 @@ async fn delete(
     }
     confirm()?;
     for (topic, found) in confirmed {
-        check_not_recreated(client, topic, &found, "it was not deleted").await?;
+        check_not_recreated(client, topic, found.id, "it was not deleted").await?;
         client.delete_topic(topic).await?;
         format.done("Deleted", "topic", topic);
     }
@@ -173,7 +176,7 @@ fn summary(name: &str, topic: &TopicMetadata) -> Value {
 
 async fn list(client: &Client, shows_all: bool, format: Format) -> Result<(), Failure> {
     let mut topics = client.describe_topics(None).await?.topics;
-    topics.retain(|name, topic| shows_all || !is_internal(name, topic));
+    topics.retain(|name, _| shows_all || !is_internal(name));
     format.rows(&SUMMARY, &Vec::from_iter(topics.iter().map(|(name, topic)| summary(name, topic))));
     Ok(())
 }
@@ -240,7 +243,8 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     ];
     let storage: &[&str] = if format.is_for_terminal() { &["SIZE", "RETENTION"] } else { &[] };
     format.sections(&described, &[&SUMMARY, storage].concat(), &sections);
-    ranges.check_complete().and(failure.map_or(Ok(()), Err))
+    ranges.check_complete()?;
+    failure.map_or(Ok(()), Err)
 }
 
 /// Brokers accept the deletion of any name. A setting of a vendor or a plugin is known if the topic has it.
@@ -267,14 +271,14 @@ async fn alter(client: &Client, arguments: &Alter, servers: &str, format: Format
     if count > present {
         confirm(arguments.yes, &format!("Keys will map to other partitions. Add partitions to {name} on {servers}"))?;
     }
-    let mut keys = arguments.config.iter().map(|(key, _)| key).chain(&arguments.delete_config);
-    if let Some(key) = keys.find(|key| key.starts_with("retention.") || *key == "cleanup.policy") {
-        preview_deletion(client, name, &found, &arguments.config, &arguments.delete_config).await;
-        confirm(arguments.yes, &format!("This can delete records. Change {key} of {name} on {servers}"))?;
-    }
-    check_not_recreated(client, name, &found, "nothing was changed").await?;
     let set = arguments.config.iter().map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
     let changes = Vec::from_iter(set.chain(arguments.delete_config.iter().cloned().map(ConfigChange::Delete)));
+    let losses = losses(client, (name, &found), &changes, now_ms()).await;
+    if !losses.is_empty() {
+        losses.iter().for_each(|loss| complain!("{loss}"));
+        confirm(arguments.yes, &format!("This can delete records. Change the settings of {name} on {servers}"))?;
+    }
+    check_not_recreated(client, name, found.id, "nothing was changed").await?;
     if !changes.is_empty() {
         client.alter_configs(&resource(name), &changes).await?;
     }

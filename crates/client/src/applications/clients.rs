@@ -67,6 +67,15 @@ impl ConnectedClients {
     /// were rejected. The limit on connections keeps a leak visible, whatever its name.
     pub(crate) fn hide_tools(&mut self) {
         self.by_key.retain(|key, parts| {
+            if (Row { key, parts }).is_tool() {
+                // The tools try optional requests, and tell their user of the others.
+                let is_shown = |api_key, code| {
+                    api_key == ApiKey::Produce.code() || code == ErrorCode::SaslAuthenticationFailed.code()
+                };
+                parts
+                    .iter_mut()
+                    .for_each(|(_, it)| it.failures.retain(|failure| is_shown(failure.api_key, failure.code)));
+            }
             let is_quiet = |(_, it): &(i32, DescribedClient)| it.topics.is_empty() && it.connections < LEAK_CONNECTIONS;
             let row = Row { key, parts };
             !row.is_tool() || !parts.iter().all(is_quiet) || row.rejection().is_some()
@@ -230,8 +239,6 @@ impl Row<'_> {
             let is_write = failure.api_key == ApiKey::Produce.code();
             let (kind, what) = match code {
                 ErrorCode::SaslAuthenticationFailed => ("failed-authentication", "login"),
-                // Raftsman's tools try optional requests, and tell their user of the others.
-                _ if self.is_tool() && !is_write => return None,
                 _ if code.name().ends_with("AUTHORIZATION_FAILED") => ("denied-requests", "request"),
                 ErrorCode::MessageTooLarge | ErrorCode::CorruptMessage => ("rejected-writes", "write"),
                 _ if is_write && !code.is_retriable() => ("rejected-writes", "write"),

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use raftsman_types::{ErrorCode, TopicPartition};
-
 pub use read::{Piece, Read, Status, read_piece, statuses};
 
 use crate::{ClientError, ConsumerRecord, ReadRequest};
@@ -82,6 +81,11 @@ impl Cursor {
             Direction::Back => self.position <= self.last,
             Direction::Forward => self.position >= self.last,
         }
+    }
+
+    /// The number of offsets that the scan has yet to pass.
+    pub fn remaining(&self) -> i64 {
+        (self.last - self.position).abs()
     }
 
     /// Reads the next piece, with its records in the scan's direction. Only [`advance`](Cursor::advance) moves on.
@@ -202,7 +206,8 @@ pub async fn read_record(
     Ok(None)
 }
 
-fn size(record: &ConsumerRecord) -> i64 {
+/// The decompressed size of the key, the value and the headers.
+pub fn size(record: &ConsumerRecord) -> i64 {
     let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len() as i64);
     let headers: i64 = record.headers.iter().map(|(name, value)| name.len() as i64 + length(value)).sum();
     length(&record.key) + length(&record.value) + headers

@@ -101,7 +101,7 @@ kinds! {
         page: "cluster-linking#monitor-a-link",
     }
     LINK_STALLED = Warning "link-stalled" "A cluster link is not keeping up" {
-        remedy: "Raise the link's `--throttle`, and check the source's quotas and the network",
+        remedy: "Raise the link's throttle, and check the source's quotas and the network",
         page: "cluster-linking#monitor-a-link",
         alerts: &["RaftsmanLinkLagGrows", "RaftsmanLinkOffsetsOld"],
     }

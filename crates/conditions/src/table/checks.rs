@@ -29,7 +29,7 @@ kinds! {
     }
     PERMISSION_DENIED = Problem "permission-denied" "Missing permissions hide a part of the cluster" {
         line: Labelled("Permission denied"),
-        remedy: "Allow `Describe` on the cluster and all topics, or check one node with `--server-only`",
+        remedy: "Allow `Describe` on the cluster and all topics, or check one node with `raftsman health --server-only`",
         page: "monitoring#health-checks",
         category: "unchecked",
     }

@@ -33,7 +33,7 @@ kinds! {
     }
     STALE_METADATA = Critical "stale" "The state of the cluster is unknown" {
         line: Labelled("Stale metadata"),
-        remedy: "Ask another broker with `-b`. If it reports the same, restore the quorum",
+        remedy: "Ask another broker. If it reports the same, restore the quorum",
         page: "recovery#the-quorum-is-lost",
         causes: &[&NO_CONTROLLER],
     }

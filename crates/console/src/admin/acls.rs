@@ -105,14 +105,14 @@ fn operations() -> Value {
     ResourceType::VALUES.iter().map(of_type).collect()
 }
 
-/// All rules, or those that apply to the parameter `topic`.
+/// All rules, or those that apply to the parameter `topic`, or those of exactly this `principal`.
 pub(crate) async fn list(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let topic = query.get("topic");
     let filter = DeleteAclsFilter {
         resource_type_filter: topic.map_or(AclFilter::ANY, |_| ResourceType::Topic.code()),
         resource_name_filter: topic.map(|name| name.to_owned().into()),
         pattern_type_filter: AclFilter::MATCH,
-        principal_filter: None,
+        principal_filter: query.get("principal").map(|name| name.to_owned().into()),
         host_filter: None,
         operation: AclFilter::ANY,
         permission_type: AclFilter::ANY,

@@ -1,12 +1,13 @@
 //! Resets the offsets of the group that the parameter `name` names, or deletes it. A reset has two
 //! requests, so that exactly the offsets of the preview are committed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::body::Body;
 use axum::extract::State;
-use raftsman_client::any_group::{self, Kind};
-use raftsman_client::{OffsetAt, Offsets, PlanError, ResetTo};
+use raftsman_changes::groups::{check_deletion, check_inactive, find};
+use raftsman_changes::reset::{Move, Reset, ResetRequest};
+use raftsman_client::{OffsetAt, ResetTo};
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
 use raftsman_metadata::{Operation, Resource};
@@ -14,7 +15,8 @@ use raftsman_types::TopicPartition;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{outcome, parse_up_to};
+use super::{applied, outcome, parse_up_to, rejection};
+use crate::feed::now_ms;
 use crate::user::ConsoleUser;
 use crate::{Shared, topics};
 
@@ -38,70 +40,56 @@ fn target(query: &Query) -> Result<ResetTo, Failure> {
     })
 }
 
-/// The partitions of `topic`, or else all with an offset. `partition` selects one number of them.
-fn chosen(
-    console: &Shared,
-    user: &ConsoleUser,
-    query: &Query,
-    current: &Offsets,
-) -> Result<Vec<TopicPartition>, Failure> {
-    let mut partitions: Vec<TopicPartition> = match query.get("topic") {
-        None => current.keys().cloned().collect(),
-        Some(name) => {
-            console.authorize(&user.caller, Operation::Describe, Resource::Topic(name))?;
-            let image = console.metadata.load();
-            let topic = topics::find(&image, name)?;
-            topic.partitions.keys().map(|&partition| TopicPartition { topic: topic.name.clone(), partition }).collect()
-        }
-    };
-    let only: Option<i32> = query.number("partition")?;
-    partitions.retain(|at| only.is_none_or(|only| only == at.partition));
-    match (partitions.len(), only) {
-        (0, Some(only)) => Err(Failure::bad_request(format!("there is no partition {only} to reset"))),
-        (0, None) => Err(Failure::bad_request("the group has no offsets: name a topic")),
-        (1..=PARTITIONS, _) => Ok(partitions),
-        _ => Err(Failure::bad_request(format!(
-            "the reset covers more than {PARTITIONS} partitions: name a topic, or use kafka-consumer-groups"
-        ))),
-    }
-}
-
-/// Shows where a reset would move the offsets.
+/// Shows where a reset would move the offsets. `obstacle` says why it cannot be committed now.
 pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let (name, to) = (query.need("name")?, target(&query)?);
-    let kind = Kind::look_up(&user.client, name).await?;
-    let group = any_group::ask(user.client.clone(), name.to_owned(), kind).await?;
-    let current: Offsets = group.committed.into_iter().map(|(at, committed)| (at, committed.offset)).collect();
-    let partitions = chosen(&console, &user, &query, &current)?;
-    let plan = user.client.plan_reset(partitions, to, &current).await.map_err(|error| match error {
-        PlanError::Client(error) => error.into(),
-        PlanError::NothingToShift(_) => Failure::bad_request(error.to_string()),
-    })?;
-    let rows = plan.iter().map(|(at, (offset, adjustment))| {
+    let topics = Vec::from_iter(query.get("topic").map(str::to_owned));
+    for topic in &topics {
+        console.authorize(&user.caller, Operation::Describe, Resource::Topic(topic))?;
+        topics::find(&console.metadata.load(), topic)?;
+    }
+    let group = find(&user.client, name).await?;
+    let partitions = Vec::from_iter(query.number("partition")?);
+    let request = ResetRequest { group: name, to, topics: &topics, partitions: &partitions };
+    let reset = Reset::preview(&user.client, &request, group.as_ref(), now_ms()).await.map_err(rejection)?;
+    if reset.moves.len() > PARTITIONS {
+        let advice = "name a topic, or use `raftsman groups reset`";
+        return Err(Failure::bad_request(format!("the reset covers more than {PARTITIONS} partitions: {advice}")));
+    }
+    let rows = reset.moves.iter().map(|(at, Move { current, offset, adjustment })| {
         let note = adjustment.map(|adjustment| adjustment.to_string());
-        json!({ "topic": &*at.topic, "partition": at.partition, "current": current.get(at), "offset": offset, "note": note })
+        json!({ "topic": &*at.topic, "partition": at.partition, "current": current, "offset": offset, "note": note })
     });
-    Ok(Json(json!({ "offsets": rows.collect::<Value>(), "members": group.described.members.len() })))
+    Ok(Json(json!({
+        "offsets": rows.collect::<Value>(),
+        "topicIds": Value::from_iter(reset.topic_ids.iter().map(|(topic, id)| (topic.as_str(), id.to_string()))),
+        "notes": reset.notes,
+        "obstacle": group.iter().try_for_each(check_inactive).err().map(|why| why.to_string()),
+    })))
 }
 
 /// A reset lists every partition of the group.
 const RESET_BYTES: usize = 4 << 20;
 
 #[derive(Deserialize)]
-struct Reset {
+#[serde(rename_all = "camelCase")]
+struct Previewed {
     offsets: Vec<NewOffset>,
+    #[serde(default)]
+    topic_ids: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize)]
 struct NewOffset {
     topic: String,
     partition: i32,
+    current: Option<i64>,
     offset: i64,
 }
 
 /// Commits offsets. The body is the response of [`preview`].
 pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, query: Query, body: Body) -> HandlerResult {
-    let (name, Reset { offsets }) = (query.need("name")?, parse_up_to(body, RESET_BYTES).await?);
+    let (name, Previewed { offsets, topic_ids }) = (query.need("name")?, parse_up_to(body, RESET_BYTES).await?);
     if offsets.is_empty() || offsets.iter().any(|new| new.offset < 0) {
         return Err(Failure::bad_request("a reset needs offsets, and none may be negative"));
     }
@@ -109,19 +97,35 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
     for topic in offsets.iter().map(|new| new.topic.as_str()).collect::<BTreeSet<_>>() {
         console.authorize(&user.caller, Operation::Read, Resource::Topic(topic))?;
     }
-    let image = console.metadata.load();
-    for NewOffset { topic, partition, .. } in &offsets {
-        if topics::find(&image, topic)?.partition(*partition).is_none() {
-            return Err(Failure::not_found(format!("{topic} has no partition {partition}, so nothing was reset")));
+    let (image, mut reset) = (console.metadata.load(), Reset::default());
+    for NewOffset { topic: name, partition, current, offset } in offsets {
+        let topic = topics::find_same(&image, &name, topic_ids.get(&name).map(String::as_str))?;
+        if topic.partition(partition).is_none() {
+            return Err(Failure::not_found(format!("{name} has no partition {partition}, so nothing was reset")));
         }
+        let at = TopicPartition { topic: topic.name.clone(), partition };
+        reset.moves.insert(at, Move { current, offset, adjustment: None });
+        reset.topic_ids.insert(name, topic.id);
     }
-    let entry = |new: NewOffset| (TopicPartition { topic: new.topic.into(), partition: new.partition }, new.offset);
-    let offsets: Offsets = offsets.into_iter().map(entry).collect();
-    let response = outcome(Kind::look_up(&user.client, name).await?.alter_offsets(&user.client, name, &offsets).await)?;
-    raftsman_queues::reset_journal(&user.client, name, &offsets).await?;
-    Ok(response)
+    applied(reset.apply(&user.client, name).await)
+}
+
+/// The number of offsets in each topic that [`delete`] would delete, or else why it would fail.
+pub(crate) async fn preview_deletion(user: ConsoleUser, query: Query) -> HandlerResult {
+    let name = query.need("name")?;
+    check_deletion(&user.client, name).await.map_err(rejection)?;
+    let group = find(&user.client, name).await?;
+    group.iter().try_for_each(check_inactive).map_err(rejection)?;
+    let mut offsets = BTreeMap::<&str, usize>::new();
+    for at in group.iter().flat_map(|group| group.committed.keys()) {
+        *offsets.entry(&at.topic).or_default() += 1;
+    }
+    let has_hidden_topics = group.as_ref().is_some_and(|group| group.coverage.has_hidden_topics);
+    Ok(Json(json!({ "offsets": offsets, "hasHiddenTopics": has_hidden_topics })))
 }
 
 pub(crate) async fn delete(user: ConsoleUser, query: Query) -> HandlerResult {
-    outcome(user.client.delete_group(query.need("name")?).await)
+    let name = query.need("name")?;
+    check_deletion(&user.client, name).await.map_err(rejection)?;
+    outcome(user.client.delete_group(name).await)
 }

@@ -1,16 +1,19 @@
 //! Changes topics, groups, users, ACLs and quotas. Each change is an ordinary Kafka request on
 //! behalf of the console user, so the cluster validates, authorizes and logs it. The router has
-//! checked before that the console may write.
+//! checked before that the console may write. A GET of a change's route previews it. The decisions are those of
+//! `raftsman_changes`.
 
 pub(crate) mod acls;
 pub(crate) mod groups;
 pub(crate) mod quotas;
 pub(crate) mod subjects;
 pub(crate) mod topics;
+pub(crate) mod typed;
 pub(crate) mod users;
 
 use axum::body::{Body, to_bytes};
 use axum::http::StatusCode;
+use raftsman_changes::ChangeError;
 use raftsman_client::ClientError;
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
@@ -53,6 +56,28 @@ pub(super) fn outcome(result: Result<(), ClientError>) -> HandlerResult {
             format!("the cluster has not confirmed the change, which may still take effect: {error}"),
         ),
     })
+}
+
+/// The failure of a preview, or of a check before a change.
+fn rejection(error: ChangeError) -> Failure {
+    match error {
+        ChangeError::Client(error) => error.into(),
+        ChangeError::NotFound(why) => Failure::not_found(why),
+        ChangeError::Rejected(why) | ChangeError::Outdated(why) => Failure::new(StatusCode::CONFLICT, why),
+        ChangeError::NeedsTopic(why) => Failure::bad_request(format!("{why}: name a topic")),
+        ChangeError::Invalid(_) | ChangeError::NeedsPartition | ChangeError::BeyondEnd { .. } => {
+            Failure::bad_request(error.to_string())
+        }
+    }
+}
+
+/// The [`outcome`] of a change that has checks of its own.
+fn applied(result: Result<(), ChangeError>) -> HandlerResult {
+    match result {
+        Ok(()) => outcome(Ok(())),
+        Err(ChangeError::Client(error)) => outcome(Err(error)),
+        Err(error) => Err(rejection(error)),
+    }
 }
 
 /// The first rows that have the parameter `find` in one of their texts, and the number of all such.

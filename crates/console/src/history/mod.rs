@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use raftsman_broker::api::BrokerState;
+use raftsman_changes::topics::is_internal;
 use raftsman_client::group_lag::Stall;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::timeout;
@@ -19,16 +20,15 @@ use raftsman_http::query::Query;
 use raftsman_http::response::{HandlerResult, Json};
 use raftsman_metadata::{ConfigResourceType, MetadataImage, Resource};
 use raftsman_settings::group;
+use recording::Recording;
 use serde_json::{Value, json};
+use series::Point;
 use tokio::sync::{Notify, watch};
+pub(super) use trend::Trend;
 
 use crate::Shared;
 use crate::feed::now_ms;
-use crate::topics::is_internal;
 use crate::user::ConsoleUser;
-use recording::Recording;
-use series::Point;
-pub(super) use trend::Trend;
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(1);
 /// A sampled offset takes up to 1 KiB, so a sample takes up to 1/32 of the node's memory.

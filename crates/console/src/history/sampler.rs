@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::peers::broker_client_id;
+use raftsman_changes::topics::is_internal;
 use raftsman_client::Client;
 use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags};
@@ -18,7 +19,6 @@ use super::recorders::Recorders;
 use super::recording::Recording;
 use super::series::{Point, Sample};
 use crate::feed::now_ms;
-use crate::topics::is_internal;
 use crate::{Parts, lag};
 
 const MAX_GROUPS: usize = 1_000;

@@ -4,7 +4,7 @@ import { accessTab, filteredList } from './access.js';
 import { h } from './dom.js';
 import { action, beside, checkbox, input, openForm, select, warning } from './form.js';
 import { may } from './permissions.js';
-import { empty, table } from './pieces.js';
+import { empty, link, table } from './pieces.js';
 import { ask } from './server.js';
 
 /**
@@ -51,7 +51,14 @@ function howItIsJudged({ authorizer }) {
 }
 
 /** @param {Page} page */
-export const acls = page => accessTab(page, 'acls', aclList(page));
+export function acls(page) {
+  const list = aclList(page);
+  return accessTab(page, 'acls', () => [
+    page.parameters.principal && h('p.soft', {}, 'These are the ACLs of ', h('span.mono', {}, page.parameters.principal),
+      '. Those of User:* and of its groups apply too. ', h('a', { href: link('acls') }, 'Show all')),
+    list(),
+  ]);
+}
 
 /**
  * @param {Page} page
@@ -76,18 +83,17 @@ export const aclList = (page, topic) => filteredList(page, 'acls', { topic }, (/
  * The rules that a form stands for, as far as it is filled in.
  * @param {Values} values
  * @param {List['operations']} operations
+ * @param {string} [principal] As the node has read it.
  * @returns {Rule[]}
  */
-function rulesOf(values, operations) {
-  const user = values.user?.trim().replace(/^user:\s*/i, '');
-  const group = values.user?.trim().match(/^group:\s*(.+)/i)?.[1];
+function rulesOf(values, operations, principal) {
   const isCustom = values.role === 'custom';
   return resourcesOf(values).flatMap(resource => {
     const typed = resource === 'CLUSTER' ? 'kafka-cluster' : values[resource]?.trim();
-    if (!user || !typed) return [];
+    if (!principal || !typed) return [];
     const isPrefix = typed.length > 1 && typed.endsWith('*');
     return {
-      principal: group ? `Group:${group}` : `User:${user}`,
+      principal,
       resource,
       name: isPrefix ? typed.slice(0, -1) : typed,
       pattern: isPrefix ? 'PREFIXED' : 'LITERAL',
@@ -112,8 +118,9 @@ function nameField(values, resource) {
 const addRules = (page, { operations, authorizer }, topic = '') => openForm(page, {
   title: 'Add ACLs',
   verb: 'Add',
-  initial: { role: 'consumer', permission: 'ALLOW', resource: 'TOPIC', TOPIC: topic, user: page.parameters.find?.match(/^User:(.*)/)?.[1] ?? '' },
-  fields: values => [
+  initial: { role: 'consumer', permission: 'ALLOW', resource: 'TOPIC', TOPIC: topic, user: page.parameters.principal ?? '' },
+  preview: { of: ({ user }) => user.trim() ? { text: user } : null, load: (parameters, signal) => ask('typed', parameters, { signal }) },
+  fields: (values, /** @type {{ value: string } | null} */ principal) => [
     beside(
       input(values, 'user', 'User', { required: true, hint: 'Or Group:NAME, a certificate’s subject, or * for all.' }),
       input(values, 'host', 'From', { placeholder: 'Anywhere', hint: 'An IP address or a network.' })),
@@ -123,11 +130,12 @@ const addRules = (page, { operations, authorizer }, topic = '') => openForm(page
     beside(resourcesOf(values).map(resource => nameField(values, resource))),
     values.role === 'custom' && h('fieldset.boxes', {}, h('legend', {}, 'Operations'),
       ['ALL', ...operations[values.resource].all].map(name => checkbox(values, name, capitalized(name)))),
-    rulesOf(values, operations).map(summary),
+    rulesOf(values, operations, principal?.value).map(summary),
     authorizer?.allowsIfNoAcl && warning('Once a resource has an ACL, principals without one are denied.'),
   ],
   async submit(values) {
-    await ask('create-acls', {}, { body: rulesOf(values, operations) });
+    const principal = await ask('typed', { text: values.user });
+    await ask('create-acls', {}, { body: rulesOf(values, operations, principal.value) });
     return 'The ACLs were added';
   },
 });

@@ -4,7 +4,7 @@ import { acls } from './acls.js';
 import { clients } from './clients.js';
 import { cluster, broker } from './cluster.js';
 import { h, showDialog, update } from './dom.js';
-import { duration, times } from './format.js';
+import { duration, time, times } from './format.js';
 import { groups, group } from './groups.js';
 import { openJump } from './jump.js';
 import { links } from './links.js';
@@ -97,15 +97,17 @@ class Page {
 
   // Calls `load` now and again and again, while the page is visible.
   async every(ms, load) {
+    let loadedAt = null;
     while (!this.signal.aborted) {
       const reloaded = this.reloading.signal;
       if (!document.hidden) {
         try {
           await load();
+          loadedAt = Date.now();
           this.failures.delete(load);
         } catch (error) {
           if (error.name === 'AbortError') return;
-          this.failures.set(load, error);
+          this.failures.set(load, Object.assign(error, { loadedAt }));
         }
         this.redraw();
       }
@@ -126,6 +128,7 @@ function draw(page) {
 function open() {
   const [path, query] = (location.hash.slice(1) || '/').split('?');
   const parameters = Object.fromEntries(new URLSearchParams(query));
+  for (const dialog of document.querySelectorAll('dialog[open]')) dialog.close();
   // The back button within one view: it keeps its data and takes the parameters.
   if (current?.path === path && current.onParameters) {
     current.parameters = parameters;
@@ -169,6 +172,7 @@ function notice() {
     const node = live.cluster ? `Node ${live.cluster.node}` : 'This node';
     const why = live.lostWhy ? sentence(live.lostWhy) : `${node} has not responded for ${duration(Date.now() - live.lostAt)}.`;
     update(place, h('p', {}, h('strong', {}, why),
+      live.cluster && [' What you see is from ', time(live.lostAt, { withDate: false, seconds: true }), '.'],
       ' The page reconnects automatically. You can also open another broker’s console.'));
   } else if (live.cluster && !live.cluster.inContact) {
     update(place, h('p', {}, h('strong', {}, 'No connection to an active controller.'),
@@ -234,12 +238,14 @@ function step(by) {
 }
 
 function onKey(event) {
+  // The focus can be outside of an open dialog, for example after the focused element was removed.
+  if (document.querySelector('dialog[open]')) return;
   if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
     event.preventDefault();
     openJump();
     return;
   }
-  const isTyping = event.target.closest('input, textarea, select, dialog, [contenteditable]');
+  const isTyping = event.target.closest('input, textarea, select, [contenteditable]');
   if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented || isTyping) return;
   const actions = {
     '/': () => main.querySelector('[data-search]')?.focus(),
@@ -252,7 +258,7 @@ function onKey(event) {
     s: () => { location.hash = '#/schemas'; },
     l: () => { location.hash = '#/links'; },
     a: () => { location.hash = '#/users'; },
-    u: () => { times.toggle(); current.redraw(); },
+    u: () => { times.toggle(); current.onZone?.(); current.redraw(); },
     d: () => theme(true),
     ArrowDown: () => step(1),
     ArrowUp: () => step(-1),

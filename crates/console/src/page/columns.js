@@ -49,8 +49,8 @@ export function cell(field) {
  */
 export const measure = ({ columns, records }) => columns.map((name, index) => {
   const texts = records.map(record => record.columns[index]?.text ?? 'null').filter(text => text !== 'null');
-  const longest = texts.reduce((most, text) => Math.max(most, text.length), Math.max(4, name.length * 0.9));
-  return { share: Math.min(longest, 40), class: texts.length > 0 && texts.every(isNumber) && 'num' };
+  const longest = texts.reduce((most, text) => Math.max(most, text.length), 4);
+  return { share: Math.max(Math.min(longest, 40), name.length + 1), class: texts.length > 0 && texts.every(isNumber) && 'num' };
 });
 
 /** @type {(value: unknown, path: string[], found: Set<string>, depth?: number) => void} */

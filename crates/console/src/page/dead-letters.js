@@ -27,10 +27,12 @@ export class Selection {
   /**
    * @param {Page} page
    * @param {string} topic
+   * @param {string} [topicId]
    */
-  constructor(page, topic) {
+  constructor(page, topic, topicId) {
     this.page = page;
     this.topic = topic;
+    this.topicId = topicId;
   }
 
   /** @type {(letters: Letter[], label: string) => Element} */
@@ -82,7 +84,7 @@ export class Selection {
         // Stopping at the first failure keeps the order, and another attempt continues there.
         while (left.length > 0 && dialog.open) {
           const [letter] = left;
-          const { jobs } = await ask('resend-dead-letter', { topic: this.topic, partition: letter.partition, offset: letter.offset }, { body: {} }).catch(error => {
+          const { jobs } = await ask('resend-dead-letter', { topic: this.topic, topic_id: this.topicId, partition: letter.partition, offset: letter.offset }, { body: {} }).catch(error => {
             const doubt = error.status >= 500 ? ', but may have been written' : '';
             throw new Error(`${progress()}. Record ${keyOf(letter)} failed${doubt}: ${error.message}`);
           });

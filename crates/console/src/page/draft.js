@@ -52,7 +52,7 @@ export function payloadOf({ format, text, subject, message }, original) {
 
 /** @type {(headers: Headers) => string[]} */
 export const headerLines = headers => headers.map(([name, value], index) => {
-  const shownName = /^$|^["\s]|\s$|[:\r\n]/.test(name) ? JSON.stringify(name) : name;
+  const shownName = /^$|^["\s]|\s$|[:=\r\n]/.test(name) ? JSON.stringify(name) : name;
   if (!value) return shownName;
   const isEditable = value.text !== undefined && missing(value) === 0 && !/\p{Cc}/u.test(value.text);
   return `${shownName}: ${isEditable ? value.text : `‹the ${value.size} bytes of header ${index + 1}›`}`;
@@ -64,7 +64,7 @@ export function headersOf(text, originals) {
   return text.split('\n').filter(line => line.trim()).map(line => {
     const header = unedited.get(line);
     if (header !== undefined) return [originals[header][0], { copy: { header } }];
-    const [, quoted, bare, value] = line.trim().match(/^(?:("(?:\\.|[^"\\])*")|([^:]*))\s*(?::\s*(.*))?$/s) ?? [];
+    const [, quoted, bare, value] = line.trim().match(/^(?:("(?:\\.|[^"\\])*")|([^:=]*))\s*(?:[:=]\s*(.*))?$/s) ?? [];
     const name = quoted ? JSON.parse(quoted) : bare.trim();
     const copied = value?.match(/^‹the \d+ bytes of header ([1-9]\d*)›$/);
     return [name, copied ? { copy: { header: Number(copied[1]) - 1 } } : value === undefined ? null : { text: value }];

@@ -1,6 +1,6 @@
 // Exports the results of a search. JSON is copied as text, because JavaScript would round large numbers.
 
-import { isNumber, unquoted } from './columns.js';
+import { jsonCell, textCell } from './csv.js';
 import { download, h, update } from './dom.js';
 import { beside, openForm, select } from './form.js';
 import { bytes, plural } from './format.js';
@@ -48,22 +48,6 @@ function metadataOf({ partition, offset, time, isAborted, isHeldBack }, { parame
   return Object.entries(all).map(([name, value]) => [name, JSON.stringify(value)]);
 }
 
-// Spreadsheets that split at semicolons or tabs ignore the quotes, so a cell can also begin after
-// those, or on a new line. They may drop blanks, quotes and invisible characters before a formula.
-const BREAK = String.raw`[;\t-\r\x85\u2028\u2029]`;
-const DROPPED = String.raw`["\0-\x08\x0e- \x7f-\x84\x86-\xa0\xad\u1680\u180e\u2000-\u200f\u202a-\u202f\u205f-\u206f\u3000\ufeff]`;
-const FORMULA = new RegExp(String.raw`^(?=[\t\r])|(?<=^|${BREAK})(?=${DROPPED}*[=+\-@＝＋－＠])`, 'g');
-
-/**
- * An apostrophe keeps a spreadsheet from reading text as a formula.
- * @param {string} text
- */
-export function csvCell(text) {
-  if (isNumber(text)) return text;
-  const safe = text.replace(FORMULA, "'");
-  return `"${safe.replaceAll('"', '""')}"`;
-}
-
 /** @type {Record<string, (record: KafkaRecord, search: Search, isFirst: boolean) => string>} */
 const WRITERS = {
   jsonl(record, search) {
@@ -77,10 +61,14 @@ const WRITERS = {
     const marked = (/** @type {Payload | null} */ it) => isBinary(it) ? `"base64:${jsonOf(it).slice(1)}` : jsonOf(it);
     const content = search.columns.length === 0 ? [['value', marked(record.value)], ['headers', headersOf(record)]]
       : search.columns.map((name, index) => [name, record.columns[index]?.text ?? 'null']);
-    const members = [...metadataOf(record, search), ['key', marked(record.key)], ...content];
+    const metadata = metadataOf(record, search);
+    const members = [...metadata, ['key', marked(record.key)], ...content];
+    // The record's timestamp is a time, and no text.
+    const cell = (/** @type {string[]} */ [name, json], /** @type {number} */ index) =>
+      name === 'timestamp' && index < metadata.length && json !== 'null' ? json : jsonCell(json);
     // Excel needs the byte order mark to recognize UTF-8.
-    const head = isFirst ? `\ufeff${members.map(([name]) => csvCell(name)).join(',')}\r\n` : '';
-    return `${head}${members.map(([, json]) => json === 'null' ? '' : csvCell(unquoted(json))).join(',')}\r\n`;
+    const head = isFirst ? `\ufeff${members.map(([name]) => textCell(name)).join(',')}\r\n` : '';
+    return `${head}${members.map(cell).join(',')}\r\n`;
   },
 };
 
@@ -91,11 +79,11 @@ const isTruncated = part => Boolean(part && missing(part.decoded ?? part) > 0);
  * Fetches what the node has left out of a record.
  * @type {(record: KafkaRecord, search: Search, signal: AbortSignal) => Promise<KafkaRecord>}
  */
-async function complete(record, { parameters: { topic, columns, keyFormat, valueFormat } }, signal) {
+async function complete(record, { parameters: { topic, topic_id: topicId, columns, keyFormat, valueFormat } }, signal) {
   const partsOf = (/** @type {KafkaRecord} */ { key, value, headers }) => [key, value, ...headers.map(it => it[1])];
   const hasAllHeaders = record.headers.length === record.headerCount;
   if (hasAllHeaders && ![...partsOf(record), ...record.columns].some(isTruncated)) return record;
-  const place = { topic, columns, keyFormat, valueFormat, partition: record.partition, offset: record.offset };
+  const place = { topic, topic_id: topicId, columns, keyFormat, valueFormat, partition: record.partition, offset: record.offset };
   /** @type {KafkaRecord} */
   const whole = await ask('record', place, { signal });
   if (whole.columns.some(isTruncated)) {
@@ -118,15 +106,15 @@ async function complete(record, { parameters: { topic, columns, keyFormat, value
  * Runs the search again, to its end.
  * @param {Search} search
  * @param {AbortSignal} signal
- * @returns {AsyncGenerator<{ records: KafkaRecord[], searched: number }>}
+ * @returns {AsyncGenerator<{ records: KafkaRecord[], columns: string[], searched: number }>}
  */
 async function* allResults({ parameters }, signal) {
-  for (let cursor = '', isDone = false; !isDone;) {
-    const part = await ask('records', { ...parameters, cursor, limit: PAGE_RECORDS, export: 1 }, { signal });
+  for (let cursor = '', isDone = false, topicId = parameters.topic_id; !isDone;) {
+    const part = await ask('records', { ...parameters, topic_id: topicId, cursor, limit: PAGE_RECORDS, export: 1 }, { signal });
     const [failure] = part.failures;
     if (failure) throw new Error(`partition ${failure[0]} cannot be read: ${failure[1]}`);
     if (part.schemaFailure) throw new Error(part.schemaFailure);
-    ({ cursor, isDone } = part);
+    ({ cursor, isDone, topicId } = part);
     yield part;
   }
 }
@@ -136,9 +124,10 @@ async function* allResults({ parameters }, signal) {
  * @param {Search & { isLive: boolean, isDone: boolean, failures: unknown[] }} search
  */
 export function openExport(page, search) {
-  const listed = { records: [...search.records], searched: 0 };
+  const listed = { records: [...search.records], columns: search.columns, searched: 0 };
   const isAllListed = search.isLive || (search.isDone && search.failures.length === 0);
-  const scopes = { ...isAllListed ? {} : { all: 'All results' }, listed: `The ${plural(listed.records.length, 'listed record')}` };
+  const scopes = { ...isAllListed ? {} : { all: 'All results' },
+    ...isAllListed || listed.records.length > 0 ? { listed: `The ${plural(listed.records.length, 'listed record')}` } : {} };
   const stop = new AbortController();
 
   /** @param {import('./form.js').Values} values */
@@ -148,7 +137,7 @@ export function openExport(page, search) {
     for await (const part of scope === 'all' ? allResults(search, stop.signal) : [listed]) {
       let text = '';
       for (const record of part.records) {
-        text += WRITERS[format](await complete(record, search, stop.signal), search, count === 0);
+        text += WRITERS[format](await complete(record, search, stop.signal), { ...search, columns: part.columns }, count === 0);
         count += 1;
         if (size + text.length > MAX_BYTES) throw new Error(`the export exceeds ${bytes(MAX_BYTES)}: narrow the search`);
       }
@@ -170,7 +159,7 @@ export function openExport(page, search) {
     fields: values => [
       beside(select(values, 'format', 'Format', { jsonl: 'JSON Lines', csv: 'CSV' }), select(values, 'scope', 'Records', scopes)),
       h('p.soft', { role: 'status' }, values.format === 'csv'
-        ? 'One row per record, with the chosen columns. Text that looks like a formula gets an apostrophe in front.'
+        ? 'One row per record, with the chosen columns, for a spreadsheet. Text such as 007 is marked so that it stays text.'
         : 'One line per record, with its whole key, value and headers.'),
     ],
     submit: values => submit(values).catch(error => {

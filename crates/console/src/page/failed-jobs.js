@@ -24,11 +24,14 @@ const TYPING_MS = 300;
 /** @param {Job} job */
 const keyOf = ({ partition, offset }) => `${partition}:${offset}`;
 
+/** @type {(a: Job, b: Job) => number} */
+const newestFirst = (a, b) => b.partition - a.partition || b.offset - a.offset;
+
 export class FailedJobs {
   /** @type {Found | null} */
   found = null;
-  /** @type {Set<string>} */
-  selected = new Set();
+  /** @type {Map<string, Job>} */
+  selected = new Map();
   /** @type {ReturnType<typeof openRecord> | undefined} */
   detail;
   /** @type {Details | undefined} The last state that was drawn. */
@@ -45,6 +48,7 @@ export class FailedJobs {
     this.page = page;
     this.name = name;
     page.onParameters = () => this.choose({});
+    page.onHandled = jobs => jobs ? jobs.forEach(job => this.selected.delete(keyOf(job))) : this.selected.clear();
     page.onEscape = () => {
       if (!page.parameters.record) return false;
       this.choose({ record: '' }, true);
@@ -104,16 +108,33 @@ export class FailedJobs {
 
   /** @type {(queue: Details, topic: string) => Element} */
   content(queue, topic) {
-    const { page, found } = this;
+    const { page } = this;
+    if (this.queue && this.queue.dead_letter_topic_id !== queue.dead_letter_topic_id) {
+      // In another topic, the same offsets are other jobs.
+      [this.found, this.detail] = [null, undefined];
+      this.selected.clear();
+      this.load();
+    }
+    const found = this.found && { ...this.found, jobs: this.withSelected(this.found) };
     this.queue = queue;
     this.detail ??= openRecord(page, topic, {
       title: (/** @type {Job | undefined} */ job) => job ? jobName(job) : 'Failed job',
       button: (/** @type {Job} */ job) => [this.redriveButton(job), this.discardButton(job)],
     });
-    const opened = this.detail(undefined, 0);
+    const opened = this.detail(undefined, 0, queue.dead_letter_topic_id);
     return h('div', { class: opened ? 'split' : '' }, h('div', {},
-      this.toolbar(queue),
+      this.toolbar(queue, found?.jobs ?? []),
       !found ? loading() : found.error ? h('p.stale', {}, sentence(found.error.message)) : [this.list(queue, found), this.footer(topic, found)]), opened);
+  }
+
+  /**
+   * The found jobs, and the selected ones that newer failures have pushed to the next page.
+   * @param {Found} found
+   */
+  withSelected({ jobs, next }) {
+    const last = jobs.at(-1);
+    if (!next || !last) return jobs;
+    return [...jobs, ...[...this.selected.values()].filter(job => newestFirst(last, job) < 0).sort(newestFirst)];
   }
 
   /** @param {Job} job */
@@ -128,10 +149,10 @@ export class FailedJobs {
     return queue && action(queue.may_discard, 'Discard', () => discard(page, queue, [job]), 'danger', keyOf(job));
   }
 
-  /** @param {Details} queue */
-  toolbar(queue) {
+  /** @type {(queue: Details, listed: Job[]) => Element} */
+  toolbar(queue, listed) {
     // Only listed jobs are changed, even if others were selected earlier.
-    const chosen = this.found?.jobs.filter(job => this.selected.has(keyOf(job))) ?? [];
+    const chosen = listed.filter(job => this.selected.has(keyOf(job)));
     const search = (/** @type {string} */ text) => this.choose({ text, partition: '', offset: '' }, false, TYPING_MS);
     return h('div.toolbar', { 'data-key': 'toolbar' },
       searchField('Search failed jobs', this.page.parameters.text ?? '', search),
@@ -142,10 +163,9 @@ export class FailedJobs {
 
   /** @type {(jobs: Job[], label: string) => Element} */
   checkbox(jobs, label) {
-    const keys = jobs.map(keyOf);
-    const checked = keys.every(key => this.selected.has(key));
+    const checked = jobs.every(job => this.selected.has(keyOf(job)));
     const onchange = () => {
-      keys.forEach(key => checked ? this.selected.delete(key) : this.selected.add(key));
+      jobs.forEach(job => checked ? this.selected.delete(keyOf(job)) : this.selected.set(keyOf(job), job));
       this.page.redraw();
     };
     return h('input', { type: 'checkbox', 'aria-label': label, checked, onchange });

@@ -3,11 +3,12 @@
 import { h } from './dom.js';
 import { clusterNow } from './form.js';
 import { plural } from './format.js';
-import { fact, link } from './pieces.js';
+import { live } from './live.js';
+import { fact, link, sentence, withCode } from './pieces.js';
 import { ask } from './server.js';
 
 /**
- * @typedef {{ condition: string, severity: string, title: string, details: string[], remedy?: string | null, isFromMetadata?: boolean, groups?: string[] }} Finding
+ * @typedef {{ condition: string, severity: string, title: string, details: string[], remedy?: string | null, isFromMetadata?: boolean, manual?: string, groups?: string[], queues?: string[] }} Finding
  * @typedef {{ findings: Finding[], spareNodes: number | null }} Report
  */
 
@@ -15,7 +16,8 @@ import { ask } from './server.js';
 const TONES = { critical: 'bad', problem: 'warn', unknown: 'unknown', warning: 'unknown' };
 const TOPICS = '#/topics?internal=1&sort=-state';
 /** @type {Record<string, string>} */
-const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links', stalled: '#/groups', 'no-members': '#/groups' };
+const PAGES = { offline: TOPICS, 'min-isr': TOPICS, 'under-replicated': TOPICS, links: '#/links', stalled: '#/groups', 'no-members': '#/groups',
+  'requests-failing': '#/clients', 'client-failing': '#/clients', 'connections-exhausted': '#/clients', 'link-paused': '#/links', 'link-stalled': '#/links' };
 
 /**
  * Repeats a check from time to time, and soon after the cluster has changed. Large clusters are checked less often.
@@ -44,6 +46,7 @@ export function followHealth(page) {
   const quick = repeat(page, { quick: 1 }, 500);
   const full = repeat(page, {}, 1500);
   return (/** @type {unknown[]} */ facts) => {
+    if (live.lostAt) return h('header.headline', {}, h('h1.unknown', {}, 'The state of the cluster is unknown'), h('dl.facts', {}, facts));
     const isCurrent = basis(quick()) === basis(full());
     const findings = combine(quick(), full(), isCurrent);
     const [tone, title] = verdict(findings, Boolean(quick() && full()));
@@ -86,8 +89,9 @@ function verdict(findings, isChecked) {
 }
 
 /** @param {Finding} finding */
-const item = ({ condition, severity, title, details, remedy, groups = [] }) => h('li', { 'data-key': condition },
+const item = ({ condition, severity, title, details, remedy, manual, groups = [], queues = [] }) => h('li', { 'data-key': condition },
   h('strong.state', { class: TONES[severity] }, condition in PAGES ? h('a', { href: PAGES[condition] }, title) : title),
   h('div.soft', {}, details.map((line, i) => h('div', {}, i < groups.length
     ? [h('a.mono', { href: link('groups', groups[i]) }, groups[i]), line.slice(groups[i].length)] : line.replaceAll('\t', ' · '))),
-  remedy && h('div.remedy', {}, h('strong', {}, 'Remedy: '), remedy.split('`').map((part, i) => i % 2 ? h('code', {}, part) : part))));
+  queues.length > 0 && h('div', {}, 'Open ', queues.map((name, i) => [i > 0 && ', ', h('a.mono', { href: link('queues', name) }, name)])),
+  remedy && h('div.remedy', {}, h('strong', {}, 'Remedy: '), withCode(sentence(remedy)), manual && [' More in the manual: ', h('code', {}, manual)])));

@@ -2,26 +2,44 @@
 
 import { h, showDialog, toast, update } from './dom.js';
 import { live } from './live.js';
-import { sentence } from './pieces.js';
+import { sentence, withCode } from './pieces.js';
+import { pause } from './server.js';
 
 /**
  * @typedef {Record<string, string>} Values The fields' texts by name. A box has one if it is ticked.
+ */
+
+/**
+ * The node's account of what the form would do.
+ * @template Result
+ * @typedef {object} Preview
+ * @property {(values: Values) => object | null} [of] The parameters. There is no preview while they are null.
+ * @property {(parameters: object, signal: AbortSignal) => Promise<Result>} load
+ * @property {Result} [first] The result for the initial values, if it is known.
+ */
+
+/**
+ * The functions get the preview of the current values, or null while there is none.
+ * @template Result
  * @typedef {object} Form
  * @property {string} title
  * @property {string} [about] The name of what is changed.
- * @property {string | ((values: Values) => string)} verb The text of the button.
+ * @property {string | ((values: Values, preview: Result | null) => string)} verb The text of the button.
  * @property {boolean} [isDangerous]
  * @property {Values} [initial]
- * @property {(values: Values) => unknown} fields Called again after each input.
- * @property {(values: Values) => boolean} [isReady]
- * @property {(values: Values) => Promise<string | void>} submit Resolves with what was done, or with
- *   nothing if the dialog stays open. What it throws is shown in the dialog.
+ * @property {Preview<Result>} [preview]
+ * @property {(values: Values, preview: Result | null) => unknown} fields Called again after each input.
+ * @property {(values: Values, preview: Result | null) => boolean} [isReady]
+ * @property {(values: Values, preview: Result | null) => Promise<string | void>} submit Resolves with what was done,
+ *   or with nothing if the dialog stays open. What it throws is shown in the dialog.
  */
 
+const TYPING_MS = 300;
+const REFRESH_MS = 2000;
 // Any broker may answer a page, and some learn of a change a moment later.
 const SETTLING_MS = 500;
 
-/** @type {() => { mayWrite?: boolean, enforcesAcls?: boolean, user?: string, seen?: number, partitions?: number, brokers?: { state: string }[] }} */
+/** @type {() => { mayWrite?: boolean, enforcesAcls?: boolean, isRestricted?: boolean, user?: string, seen?: number, partitions?: number, brokers?: { state: string }[] }} */
 export const clusterNow = () => live.cluster ?? {};
 
 /**
@@ -31,35 +49,91 @@ export const clusterNow = () => live.cluster ?? {};
 export const action = (isAllowed, text, onclick, kind, about) => Boolean(isAllowed)
   && h('button', { type: 'button', class: kind, onclick, 'aria-label': about && `${text} ${about}` }, text);
 
+/** @param {unknown} error */
+const messageOf = error => sentence(error instanceof Error ? error.message : String(error));
+
 /**
- * @param {import('./loading.js').Page} page
- * @param {Form} form
+ * Keeps a preview current.
+ * @template Result
  */
-export function openForm(page, { title, about, verb, isDangerous, initial, fields, isReady, submit }) {
+class Previewer {
+  /** @type {Result | null} */
+  result = null;
+  problem = '';
+  asked = '';
+  stop = new AbortController();
+
+  /**
+   * @param {Preview<Result> | undefined} preview
+   * @param {() => void} changed
+   */
+  constructor(preview, changed) {
+    this.preview = preview;
+    this.changed = changed;
+  }
+
+  /** @param {Values} values */
+  follow(values) {
+    const parameters = this.preview?.of ? this.preview.of(values) : {};
+    if (JSON.stringify(parameters) === this.asked) return;
+    const isFirst = this.asked === '';
+    [this.asked, this.result, this.problem] = [JSON.stringify(parameters), isFirst ? this.preview?.first ?? null : null, ''];
+    this.restart(isFirst ? 0 : TYPING_MS);
+  }
+
+  /** @param {number} delayMs */
+  async restart(delayMs) {
+    this.stop.abort();
+    this.stop = new AbortController();
+    const [{ signal }, parameters] = [this.stop, JSON.parse(this.asked)];
+    if (!this.preview || !parameters) return;
+    await pause(delayMs, signal);
+    while (!signal.aborted) {
+      const started = performance.now();
+      const [result, problem] = await this.preview.load(parameters, signal).then(it => [it, ''], error => [null, messageOf(error)]);
+      if (signal.aborted) return;
+      [this.result, this.problem] = [/** @type {Result | null} */ (result), String(problem)];
+      this.changed();
+      await pause(Math.max(REFRESH_MS, 2 * (performance.now() - started)), signal);
+    }
+  }
+}
+
+/**
+ * @template Result
+ * @param {import('./loading.js').Page} page
+ * @param {Form<Result>} form
+ */
+export function openForm(page, { title, about, verb, isDangerous, initial, preview, fields, isReady, submit }) {
   const values = { ...initial };
   let [problem, isBusy] = ['', false];
+  const previewer = new Previewer(preview, () => isBusy || draw());
+  const canSubmit = () => !isBusy && isReady?.(values, previewer.result) !== false;
   const draw = () => update(form,
     h('h2', {}, title, about && [' ', h('span.mono', {}, about)]),
-    h('div.fields', {}, fields(values)),
-    h('p.stale', { role: 'alert', hidden: !problem }, problem),
+    h('div.fields', {}, fields(values, previewer.result)),
+    h('p.stale', { role: 'alert', hidden: !(problem || previewer.problem) }, withCode(problem || previewer.problem)),
     h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, isBusy ? 'Close' : 'Cancel'),
-      h('button.primary', { class: isDangerous && 'danger', disabled: isBusy || isReady?.(values) === false },
-        typeof verb === 'string' ? verb : verb(values))));
+      // A disabled button would lose the focus.
+      h('button.primary', { class: isDangerous && 'danger', 'aria-disabled': String(!canSubmit()) },
+        typeof verb === 'string' ? verb : verb(values, previewer.result))));
 
   /** @param {{ target: HTMLInputElement }} event */
   function oninput({ target }) {
     values[target.name] = target.type === 'checkbox' ? (target.checked ? 'on' : '') : target.value;
     problem = '';
+    previewer.follow(values);
     draw();
   }
 
   /** @param {Event} event */
   async function onsubmit(event) {
     event.preventDefault();
+    if (!canSubmit()) return;
     [problem, isBusy] = ['', true];
     draw();
     try {
-      const done = await submit({ ...values });
+      const done = await submit({ ...values }, previewer.result);
       if (done) {
         dialog.close();
         toast(done);
@@ -67,8 +141,9 @@ export function openForm(page, { title, about, verb, isDangerous, initial, field
         setTimeout(() => page.reload(), SETTLING_MS);
       }
     } catch (error) {
-      problem = sentence(error instanceof Error ? error.message : String(error));
-      if (!dialog.open) toast(problem);
+      problem = messageOf(error);
+      if (dialog.open) previewer.restart(0);
+      else toast(problem);
     }
     isBusy = false;
     draw();
@@ -76,8 +151,10 @@ export function openForm(page, { title, about, verb, isDangerous, initial, field
   }
 
   const form = h('form.change', { oninput, onsubmit });
+  previewer.follow(values);
   draw();
   const dialog = showDialog(title, form);
+  dialog.addEventListener('close', () => previewer.stop.abort());
   page.signal.addEventListener('abort', () => dialog.close());
   return dialog;
 }

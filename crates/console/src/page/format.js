@@ -47,6 +47,7 @@ export const zone = () => {
 
 export const times = {
   get inUtc() { return localStorage.getItem('utc') === '1'; },
+  get zoneName() { return this.inUtc ? 'UTC' : Intl.DateTimeFormat().resolvedOptions().timeZone; },
   toggle() { localStorage.setItem('utc', this.inUtc ? '0' : '1'); },
 };
 

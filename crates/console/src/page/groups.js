@@ -8,7 +8,7 @@ import { deleteGroup, resetOffsets } from './group-forms.js';
 import { followHistory } from './history.js';
 import { ageText, lagCaveats, lagSentence, lagText, partitionTags, trendSentence, trendState, waitingSection } from './lag.js';
 import { may, mayResetOffsets } from './permissions.js';
-import { bar, empty, link, loading, searchField, sortable, sorted, stale, trouble } from './pieces.js';
+import { bar, empty, link, loading, noneYet, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { ask } from './server.js';
 
 // The last list is there at once when somebody comes back to it.
@@ -26,7 +26,7 @@ export function groups(page) {
       stale(page), incomplete(answer),
       h('div.toolbar', {}, searchField('Filter by name', find, value => page.go({ ...page.parameters, find: value }))),
       rows.length ? groupTable(page, rows) : find ? empty('No group has such a name', 'The filter matches substrings and ignores case.')
-        : !answer.isIncomplete && empty('There are no groups yet', 'A group appears here with its first member or committed offset.'),
+        : !answer.isIncomplete && noneYet('groups', 'A group appears here with its first member or committed offset.'),
       answer.found > answer.groups.length && h('p.soft', {}, `The first ${number(answer.groups.length)} of ${number(answer.found)} are shown: type a part of a name.`),
     ];
   };
@@ -76,7 +76,7 @@ export function group(page, name) {
         !page.failure && trendSentence(state),
         state.queue && h('p', {}, state.queue === name ? 'This group runs the jobs of the queue ' : 'Keep this group. It records the redriven jobs of the queue ',
           h('a.mono', { href: link('queues', state.queue) }, state.queue), '.'),
-        h('div.actions', {}, action(may(page, 'Delete', 'group', name), 'Delete the group', () => deleteGroup(page, state), 'danger'),
+        h('div.actions', {}, action(may(page, 'Delete', 'group', name), 'Delete the group', () => deleteGroup(page, name), 'danger'),
           action(mayResetOffsets(page, name, state.partitions.map(it => it.topic)), 'Reset offsets', () => resetOffsets(page, state), 'primary'))),
       stale(page),
       causes(state),

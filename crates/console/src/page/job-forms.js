@@ -43,17 +43,31 @@ function selectionsOf(jobs) {
 const handledBefore = (jobs, changed) => jobs && changed < jobs.length ? ` ${number(jobs.length - changed)} had been redriven or discarded before.` : '';
 
 /**
- * Redrives these jobs, or all that have failed so far.
- * @type {(page: Page, queue: Queue, jobs?: Job[]) => void}
+ * Opens a dialog for the jobs that have failed so far. It leaves out those that fail while it is open.
+ * @type {(page: Page, queue: Queue, confirm: typeof confirmDiscard) => Promise<void>}
  */
-export function redrive(page, { queue: name, dead_letter_topic_id: topicId }, jobs) {
-  const left = jobs ? selectionsOf(jobs) : [undefined];
+const withAll = (page, queue, confirm) => ask('discard', { name: queue.queue }, { signal: page.signal }).then(
+  ({ jobs, selection }) => { if (!document.querySelector('dialog[open]')) confirm(page, queue, jobs, [selection]); },
+  error => { if (!page.signal.aborted) toast(sentence(error.message)); });
+
+/** @param {Page} page */
+const allText = page => h('p', {}, `These are all jobs that have failed so far, including those that are not listed${page.parameters.text ? ': the search is ignored' : ''}. `,
+  'Jobs that fail from now on are kept. So are those of other queues in the same topic, which the number may include.');
+
+/** @type {(page: Page, queue: Queue, jobs: Job[]) => void} */
+export const redrive = (page, queue, jobs) => confirmRedrive(page, queue, jobs.length, selectionsOf(jobs), jobs);
+
+/** @type {(page: Page, queue: Queue) => Promise<void>} */
+export const redriveAll = (page, queue) => withAll(page, queue, confirmRedrive);
+
+/** @type {typeof confirmDiscard} */
+function confirmRedrive(page, { queue: name, dead_letter_topic_id: topicId }, count, left, jobs) {
   let [redriven, skipped] = [0, 0];
   const dialog = openForm(page, {
-    title: `Redrive ${jobs ? plural(jobs.length, 'failed job') : 'all failed jobs'} of`,
+    title: `Redrive ${plural(count, 'failed job')} of`,
     about: name,
     verb: 'Redrive',
-    fields: () => [jobs && jobList(jobs),
+    fields: () => [jobs ? jobList(jobs) : allText(page),
       h('p.soft', { role: 'status' }, 'A job returns to the end of the queue with all its attempts. Every group that reads the topic gets it again.')],
     submit: async () => {
       let status = `${plural(redriven, 'job')} redriven.`;
@@ -69,6 +83,7 @@ export function redrive(page, { queue: name, dead_letter_topic_id: topicId }, jo
         update(dialog.querySelector('[role=status]'), status);
       }
       page.go({ ...page.parameters, record: '' });
+      page.onHandled?.(jobs);
       return status + (left.length > 0 ? '' : handledBefore(jobs, redriven + skipped));
     },
   });
@@ -80,13 +95,8 @@ export function redrive(page, { queue: name, dead_letter_topic_id: topicId }, jo
  */
 export const discard = (page, queue, jobs) => confirmDiscard(page, queue, jobs.length, selectionsOf(jobs), jobs);
 
-/**
- * Discards all jobs that have failed so far. Jobs that fail while the dialog is open are kept.
- * @type {(page: Page, queue: Queue) => Promise<void>}
- */
-export const discardAll = (page, queue) => ask('discard', { name: queue.queue }, { signal: page.signal }).then(
-  ({ jobs, selection }) => { if (!document.querySelector('dialog[open]')) confirmDiscard(page, queue, jobs, [selection]); },
-  error => { if (!page.signal.aborted) toast(sentence(error.message)); });
+/** @type {(page: Page, queue: Queue) => Promise<void>} */
+export const discardAll = (page, queue) => withAll(page, queue, confirmDiscard);
 
 /** @type {(page: Page, queue: Queue, count: number, left: Selection[], jobs?: Job[]) => void} */
 function confirmDiscard(page, { queue: name, dead_letter_topic: topic, dead_letter_topic_id: topicId }, count, left, jobs) {
@@ -97,7 +107,7 @@ function confirmDiscard(page, { queue: name, dead_letter_topic: topic, dead_lett
     verb: `Discard ${plural(count, 'job')}`,
     isDangerous: true,
     fields: () => [
-      jobs ? jobList(jobs) : h('p', {}, 'These are all jobs that have failed so far, including those that are not listed. Jobs that fail from now on are kept. So are those of other queues in the same topic, which the number may include.'),
+      jobs ? jobList(jobs) : allText(page),
       warning('A discarded job does not run again, and no redrive includes it.'),
       h('p.soft', {}, 'Its record stays in ', h('span.mono', {}, topic), ' until retention deletes it.'),
     ],
@@ -110,6 +120,7 @@ function confirmDiscard(page, { queue: name, dead_letter_topic: topic, dead_lett
         left.shift();
       }
       page.go({ ...page.parameters, record: '' });
+      page.onHandled?.(jobs);
       return `${plural(discarded, 'job')} discarded.${left.length > 0 ? '' : handledBefore(jobs, discarded)}`;
     },
   });

@@ -7,7 +7,6 @@ import { ask } from './server.js';
 const SHOWN = 12;
 
 export async function openJump() {
-  if (document.querySelector('dialog')) return;
   let places = [];
   let at = 0;
   const results = h('ul', { id: 'places', role: 'listbox', 'aria-label': 'Topics and groups' });

@@ -2,7 +2,11 @@
 
 import { ask, pause } from './server.js';
 
-// The last state, when the node stopped answering (or null), and by how much its clock is ahead of this one.
+// The node responds every 5 s.
+const SILENCE_MS = 8000;
+
+// The last state, the time of the last answer if the node has stopped answering (or null), and
+// by how much its clock is ahead of this one.
 export const live = { cluster: null, lostAt: null, clockAhead: 0 };
 
 const listeners = new Set();
@@ -30,9 +34,15 @@ function whenVisible() {
 }
 
 export async function follow() {
-  let failures = 0;
+  let [failures, answeredAt] = [0, Date.now()];
+  /** @param {string | null} why */
+  const lose = why => {
+    [live.lostAt, live.lostWhy] = [answeredAt, why];
+    tell();
+  };
   for (;;) {
     await whenVisible();
+    const silence = setTimeout(lose, SILENCE_MS, null);
     const hidden = new AbortController();
     const hide = () => document.hidden && hidden.abort();
     document.addEventListener('visibilitychange', hide);
@@ -41,22 +51,19 @@ export async function follow() {
       const seen = failures || !live.cluster ? undefined : live.cluster.seen;
       live.cluster = await ask('cluster', { seen }, { signal: hidden.signal });
       live.clockAhead = live.cluster.now - Date.now();
-      live.lostAt = null;
-      failures = 0;
+      [live.lostAt, failures, answeredAt] = [null, 0, Date.now()];
+      clearTimeout(silence);
       tell();
       await pause(100);
     } catch (error) {
       if (error.name !== 'AbortError') {
         failures += 1;
         // Proxies end long requests now and then. Only a second failure means something.
-        if (failures > 1 && !live.lostAt) {
-          live.lostAt = Date.now();
-          live.lostWhy = error.status === 0 ? null : error.message;
-          tell();
-        }
+        if (failures > 1) lose(error.status === 0 ? null : error.message);
         await pause(failures > 1 ? 1000 : 50);
       }
     } finally {
+      clearTimeout(silence);
       document.removeEventListener('visibilitychange', hide);
     }
   }

@@ -16,6 +16,8 @@ import { ask } from './server.js';
  * @property {(ms: number, load: () => Promise<void>) => void} every
  * @property {() => void} [onParameters]
  * @property {() => void} [onWritten]
+ * @property {(jobs?: import('./job-forms.js').Job[]) => void} [onHandled] Called when these failed jobs, or all, were redriven or discarded.
+ * @property {() => void} [onZone] Called when times are shown in another zone.
  * @property {() => boolean} [onEscape] Returns whether it has closed something.
  */
 

@@ -1,11 +1,18 @@
 // Parts that several views have.
 
 import { h } from './dom.js';
+import { time } from './format.js';
 import { live } from './live.js';
 
 export const link = (...parts) => `#/${parts.map(encodeURIComponent).join('/')}`;
 
 export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
+
+/**
+ * Shows the parts between backticks as code.
+ * @param {string} text
+ */
+export const withCode = text => text.split('`').map((part, i) => i % 2 ? h('code', {}, part) : part);
 
 export const loading = () => h('p.loading', { role: 'status' }, 'Loading');
 
@@ -20,9 +27,17 @@ export function trouble(error, retry) {
 }
 
 // Why the data on the page is not refreshed any more.
-export const stale = page => page.failure && h('p.stale', { role: 'status' }, `${page.failure.status === 403 ? 'Not allowed' : 'Not up to date'}: ${page.failure.message}`);
+export const stale = ({ failure }) => failure && h('p.stale', { role: 'status' },
+  failure.status === 403 ? 'Not allowed' : failure.loadedAt ? ['As of ', time(failure.loadedAt, { withDate: false, seconds: true })] : 'Not up to date', `: ${failure.message}`);
 
 export const empty = (title, ...advice) => h('div.empty', {}, h('p', {}, h('strong', {}, title)), advice.length > 0 && h('p', {}, advice));
+
+/**
+ * An empty list. ACLs may hide its entries.
+ * @type {(things: string, ...advice: unknown[]) => Element}
+ */
+export const noneYet = (things, ...advice) => live.cluster?.isRestricted
+  ? empty(`There are no ${things} that you may see`, 'Your ACLs may hide some. ', advice) : empty(`There are no ${things} yet`, advice);
 
 /** @type {(name: string, value: unknown, href?: string) => Element} */
 export const fact = (name, value, href) => h('div', {}, h('dt', {}, name), h('dd', {}, href ? h('a', { href }, value) : value));

@@ -13,7 +13,7 @@ export function openProduce(page, topic, partitions, original) {
   const headers = headerLines(original?.headers ?? []);
   const title = original ? `Resend record ${original.partition}:${original.offset} of ` : 'Write a record to ';
   const refresh = () => showState(form, drafts, original);
-  const form = h('form.change.produce', { oninput: refresh, onsubmit: event => { event.preventDefault(); send(form, () => request(form, topic, drafts, original), dialog, page, topic); } },
+  const form = h('form.change.produce', { oninput: refresh, onkeydown: onKey, onsubmit: event => { event.preventDefault(); send(form, () => request(form, topic, drafts, original), dialog, page, topic); } },
     h('h2', {}, title, h('span.mono', {}, topic)),
     beside(
       original && field('Topic', h('input.mono', { name: 'topic', 'aria-label': 'Topic', list: 'topics', value: topic, required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false',
@@ -23,17 +23,39 @@ export function openProduce(page, topic, partitions, original) {
     editor('Key', drafts.Key, Math.min(4, drafts.Key.text.split('\n').length)),
     schemaFields('Key'),
     editor('Value', drafts.Value, original ? 10 : 5),
+    h('output.soft', { name: 'hint' }),
     schemaFields('Value'),
     h('datalist', { id: 'subjects' }),
     h('datalist', { id: 'topics' }),
     h('label.check', {}, h('input', { type: 'checkbox', name: 'tombstone', checked: original?.value === null }), 'Tombstone: no value, deletes the key'),
-    field('Headers', h('textarea.mono', { name: 'headers', 'aria-label': 'Headers', rows: Math.min(4, Math.max(2, headers.length)), wrap: 'off', spellcheck: 'false', placeholder: 'name: value, one per line', value: headers.join('\n') })),
+    field('Headers', h('textarea.mono', { name: 'headers', 'aria-label': 'Headers', rows: Math.min(4, Math.max(2, headers.length)), wrap: 'off', spellcheck: 'false', placeholder: 'name: value or name=value, one per line', value: headers.join('\n') })),
     h('p.stale', { hidden: true, role: 'alert' }),
     h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, 'Cancel'), h('button.primary', {}, original ? 'Send' : 'Write')));
   refresh();
   const dialog = showDialog(title + topic, form);
   if (!original) form.elements.key.focus();
   offerSubjects(form, topic, original).then(refresh);
+}
+
+// Enter in a field of one line goes on to the value. Ctrl Enter sends the form.
+function onKey(event) {
+  const { currentTarget: form, target } = event;
+  if (event.key !== 'Enter' || event.isComposing) return;
+  if (event.ctrlKey || event.metaKey) form.requestSubmit();
+  else if (target.matches('input, select')) (form.elements.value.disabled ? form.querySelector('.primary') : form.elements.value).focus();
+  else return;
+  event.preventDefault();
+}
+
+// Text that begins like JSON is probably meant as JSON.
+function jsonHint({ text, format }) {
+  if (format !== 'text' || !/^\s*[[{]/.test(text)) return '';
+  try {
+    JSON.parse(text);
+    return '';
+  } catch (error) {
+    return `This is not valid JSON, and will be written as it is: ${error.message}`;
+  }
 }
 
 const HASHES = { murmur2: 'Java', crc32: 'librdkafka', fnv1a: 'Sarama' };
@@ -44,7 +66,6 @@ const partitionOptions = count => [h('option', { value: '' }, 'By key, like the 
 
 function editor(title, { format, text, label, isLocked }, rows) {
   const formats = { ...label && { original: label }, ...!isLocked && FORMATS };
-  // Enter sends the form from a key of one line.
   const tag = rows === 1 ? 'input.mono' : 'textarea.mono';
   return h('div.field', {},
     h('header', {}, h('span', {}, title), h('output.tag', { name: `${title}state` }),
@@ -64,6 +85,7 @@ function isUnedited(form, title, drafts, original) {
 
 function showState(form, drafts, original) {
   form.elements.value.disabled = form.elements.tombstone.checked;
+  form.elements.hint.value = form.elements.tombstone.checked ? '' : jsonHint(entered(form, 'Value'));
   for (const title of ['Key', 'Value']) {
     form.elements[`${title}subject`].closest('.pair').hidden = entered(form, title).format !== 'schema';
     const [state, isSame] = [form.elements[`${title}state`], isUnedited(form, title, drafts, original)];
@@ -153,12 +175,13 @@ function request(form, source, drafts, original) {
   return { topic: topic?.value.trim() ?? source, key: payload('Key', key.value === ''), value: payload('Value', tombstone.checked),
     headers: headersOf(headers.value, original?.headers ?? []),
     ...(/^\d+$/.test(partition.value) ? { partition: Number(partition.value) } : { partitioner: partition.value || 'auto' }),
-    original: original && { topic: source, partition: original.partition, offset: original.offset } };
+    original: original && { topic: source, topicId: original.topicId, partition: original.partition, offset: original.offset } };
 }
 
 async function send(form, makeRequest, dialog, page, topic) {
   const [problem, button] = [form.querySelector('.stale'), form.querySelector('.primary')];
-  button.disabled = true;
+  if (button.ariaDisabled === 'true') return;
+  button.ariaDisabled = 'true';
   problem.hidden = true;
   try {
     const body = makeRequest();
@@ -170,8 +193,6 @@ async function send(form, makeRequest, dialog, page, topic) {
   } catch (error) {
     report(form, error);
   } finally {
-    button.disabled = false;
-    // A disabled button loses the focus, and keys would go to the page behind the dialog.
-    if (dialog.open) button.focus({ preventScroll: true });
+    button.ariaDisabled = 'false';
   }
 }

@@ -5,9 +5,9 @@ import { FailedJobs } from './failed-jobs.js';
 import { action } from './form.js';
 import { duration, number, plural } from './format.js';
 import { followHistory } from './history.js';
-import { discardAll, redrive } from './job-forms.js';
+import { discardAll, redriveAll } from './job-forms.js';
 import { now } from './live.js';
-import { empty, fact, link, loading, searchField, sentence, stale, table, trouble } from './pieces.js';
+import { empty, fact, link, loading, noneYet, searchField, sentence, stale, table, trouble } from './pieces.js';
 import { settingsSection } from './queue-settings.js';
 import { ask } from './server.js';
 
@@ -56,7 +56,7 @@ export function queues(page) {
     const rows = listed.queues.map(it => h('tr', { 'data-key': it.queue, 'data-row': true },
       h('th', { scope: 'row' }, h('a.mono.whole', { href: link('queues', it.queue) }, it.queue), tags(it)),
       COLUMNS.map(([title, text]) => h('td.num', { 'data-label': title.toLowerCase() }, text(it)))));
-    const none = find ? empty('No queue has such a name') : empty('There are no queues yet', 'Create one with ', h('code', {}, 'raftsman queues create NAME'), '.');
+    const none = find ? empty('No queue has such a name') : noneYet('queues', 'Create one with ', h('code', {}, 'raftsman queues create NAME'), '.');
     return [
       h('header.headline.row', {}, h('h1', {}, 'Queues'), h('p', {}, plural(rows.length, 'queue'))),
       stale(page), caveats(listed.problems),
@@ -96,7 +96,7 @@ const headline = (page, state) => h('header.headline.topic', {},
     '. The ', h('a', { href: link('groups', state.queue) }, 'share group'), ' has the details of each partition.'),
   h('div.actions', {}, Boolean(state.dead_letters) && [
     action(state.may_discard, 'Discard all failed', () => discardAll(page, state), 'danger'),
-    action(state.may_redrive, 'Redrive all', () => redrive(page, state), 'primary')]),
+    action(state.may_redrive, 'Redrive all', () => redriveAll(page, state), 'primary')]),
   h('dl.facts', {}, COLUMNS.map(([title, text]) => fact(title, text(state))), Boolean(state.behind_key) && fact('Behind their key', number(state.behind_key))));
 
 /** @param {Details} state */

@@ -7,7 +7,6 @@ import { bytes, number } from './format.js';
 import { may } from './permissions.js';
 import { empty, table } from './pieces.js';
 import { ask } from './server.js';
-import { SIZE, withoutUnit } from './units.js';
 
 /**
  * @typedef {import('./loading.js').Page} Page
@@ -18,8 +17,8 @@ import { SIZE, withoutUnit } from './units.js';
 const TYPES = { user: 'User', 'client-id': 'Client id', ip: 'Address' };
 const ENTITIES = { user: 'A user', 'client-id': 'A client id', 'user client-id': 'A client id of a user', ip: 'An IP address' };
 const LIMITS = [
-  { key: 'producer_byte_rate', label: 'Writing', units: SIZE, per: '/s', hint: 'Per second, such as 10 MB.' },
-  { key: 'consumer_byte_rate', label: 'Reading', units: SIZE, per: '/s', hint: 'Per second, such as 10 MB.' },
+  { key: 'producer_byte_rate', label: 'Writing', isSize: true, per: '/s', hint: 'Per second, such as 10 MB.' },
+  { key: 'consumer_byte_rate', label: 'Reading', isSize: true, per: '/s', hint: 'Per second, such as 10 MB.' },
   { key: 'request_percentage', label: 'Request time', per: '\u00a0%', hint: 'Percent of one thread.' },
   { key: 'controller_mutation_rate', label: 'Partitions', per: '/s', hint: 'Created or deleted per second.' },
   { key: 'connection_creation_rate', label: 'Connections', per: '/s', hint: 'New connections per second.', isOfAddress: true },
@@ -37,8 +36,8 @@ export function quotas(page) {
   /** @param {Quota} quota */
   const row = quota => h('tr', { 'data-key': JSON.stringify(quota.entity), 'data-row': true },
     h('th.wrap', { scope: 'row' }, whose(quota)),
-    LIMITS.map(({ key, label, units, per }) => key in quota.limits
-      ? h('td.num', { 'data-label': label }, (units ? bytes : number)(quota.limits[key]), per)
+    LIMITS.map(({ key, label, isSize, per }) => key in quota.limits
+      ? h('td.num', { 'data-label': label }, (isSize ? bytes : number)(quota.limits[key]), per)
       : h('td.num.wide.soft', {}, '–')),
     h('td.buttons', {}, action(may(page, 'AlterConfigs', 'cluster'), 'Change', () => setQuota(page, quota), 'quiet', whose(quota)),
       action(may(page, 'AlterConfigs', 'cluster'), 'Delete', () => deleteQuota(page, quota), 'quiet', whose(quota))));
@@ -52,18 +51,6 @@ export function quotas(page) {
 
 /** @param {string} types */
 const limitsOf = types => LIMITS.filter(({ isOfAddress = false }) => isOfAddress === (types === 'ip'));
-
-/**
- * `null` for an empty field.
- * @param {(typeof LIMITS)[number]} limit
- * @param {string} [text]
- */
-function amount({ label, units }, text = '') {
-  if (!text.trim()) return null;
-  const value = Number(withoutUnit(text.replace(units ? /\/s\s*$/ : /(\/s|%)\s*$/, ''), units));
-  if (!(value > 0 && Number.isFinite(value))) throw new Error(`${label} must be a number above 0, or empty`);
-  return value;
-}
 
 /** @type {(page: Page, quota?: Quota) => void} */
 const setQuota = (page, quota) => openForm(page, {
@@ -79,12 +66,12 @@ const setQuota = (page, quota) => openForm(page, {
     h('div.beside.two', {}, limitsOf(values.types).map(({ key, label, hint }) => input(values, key, label, { hint, placeholder: 'Not set' }))),
   ],
   async submit(values) {
-    const names = () => values.types.split(' ').map(type => [type, values[type].trim() === '*' ? null : values[type].trim()]);
+    const entity = quota?.entity ?? Object.fromEntries(values.types.split(' ').map(type => [type, values[type]]));
     // Only what the form changes is sent, so that it removes no limit that it has not shown.
-    const changes = limitsOf(values.types).map(limit => /** @type {const} */ ([limit.key, amount(limit, values[limit.key])]))
-      .filter(([key, value]) => value !== (quota?.limits[key] ?? null));
+    const changes = limitsOf(values.types).map(({ key }) => [key, values[key]?.trim() ?? ''])
+      .filter(([key, text]) => text !== String(quota?.limits[key] ?? ''));
     if (!changes.length) throw new Error(quota ? 'No limit was changed' : 'Give at least one limit');
-    await ask('quota', {}, { body: { entity: quota?.entity ?? Object.fromEntries(names()), limits: Object.fromEntries(changes) } });
+    await ask('quota', {}, { body: { entity, isTyped: !quota, limits: Object.fromEntries(changes) } });
     return 'The quota was saved';
   },
 });
@@ -96,7 +83,7 @@ const deleteQuota = (page, quota) => openForm(page, {
   isDangerous: true,
   fields: () => warning('These clients then have a less specific quota, or no limit.'),
   async submit() {
-    const limits = Object.fromEntries(Object.keys(quota.limits).map(key => [key, null]));
+    const limits = Object.fromEntries(Object.keys(quota.limits).map(key => [key, '']));
     await ask('quota', {}, { body: { entity: quota.entity, limits } });
     return 'The quota was deleted';
   },

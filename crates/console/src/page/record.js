@@ -15,31 +15,30 @@ const ENCODINGS = { ...PRIMITIVES, connect: 'Kafka Connect JSON, read by its emb
 
 const formats = ({ parameters: { keyFormat, valueFormat } }) => ({ keyFormat, valueFormat });
 
-// Returns a function that draws the record named in the address, if one is. `button` replaces the Resend button,
-// and `title` replaces the record's position as the heading.
+// How soon a record is loaded again if it was missing, or if its transaction was open.
+const RETRY_MS = 3000;
+
+// Returns a function that draws the record named in the address, if one is. The record is loaded again when `version`
+// changes. `button` replaces the Resend button, and `title` replaces the record's position as the heading.
 export function openRecord(page, topic, { button, title } = {}) {
-  const loaded = new Map();
   const chosen = {};
-  let previous;
-  const load = async name => {
-    const [partition, offset] = name.split(':');
-    loaded.set(name, {});
-    try {
-      loaded.set(name, { record: await ask('record', { topic, partition, offset, ...formats(page) }, { signal: page.signal }) });
-    } catch (error) {
-      if (error.name !== 'AbortError') loaded.set(name, { error });
-    }
-    if (loaded.size > 50) loaded.delete(loaded.keys().next().value);
+  let shown = {};
+  const load = async (state, partition, offset) => {
+    const [record, error] = await ask('record', { topic, partition, offset, ...formats(page) }, { signal: page.signal })
+      .then(record => [record], error => [undefined, error]);
+    if (shown !== state || page.signal.aborted) return;
+    Object.assign(state, { record, error });
     page.redraw();
+    if (error || record.isHeldBack) setTimeout(() => shown === state && load(state, partition, offset), RETRY_MS);
   };
-  return (brief, partitions) => {
-    const name = page.parameters.record && [page.parameters.record, ...Object.values(formats(page))].join(':');
-    // Its transaction may have ended when it is opened again.
-    if (name !== previous && loaded.get(previous)?.record?.isHeldBack) loaded.delete(previous);
-    previous = name;
+  return (brief, partitions, version) => {
+    const name = page.parameters.record && [page.parameters.record, ...Object.values(formats(page)), version].join(':');
+    if (name !== shown.name) {
+      shown = { name };
+      if (name) load(shown, ...name.split(':'));
+    }
     if (!name) return null;
-    if (!loaded.has(name)) load(name);
-    const { record = brief, error } = loaded.get(name) ?? {};
+    const { error, record = error ? undefined : brief } = shown;
     const close = () => page.go({ ...page.parameters, record: '' }, true);
     const [partition, offset] = name.split(':');
     const position = [h('span.soft', {}, 'Partition '), partition, h('span.soft', {}, ', offset '), offset];
@@ -54,7 +53,7 @@ export function openRecord(page, topic, { button, title } = {}) {
 
 function content(page, topic, record, chosen, showsPosition) {
   const size = (record.key?.size ?? 0) + (record.value?.size ?? 0);
-  const place = { topic, partition: record.partition, offset: record.offset, ...formats(page) };
+  const place = { topic, topic_id: record.topicId, partition: record.partition, offset: record.offset, ...formats(page) };
   const header = ([name, value], part) => h('div', {}, h('dt.mono', {}, name), h('dd.mono', {},
     value ? headerValue(name, value) : h('span.none', {}, 'null'),
     value && missing(value) > 0 && [rest(value), saveButton({ ...place, part })]));

@@ -6,118 +6,67 @@ import { h } from './dom.js';
 import { openExport } from './export.js';
 import { bytes, number, plural, stamp, time, times, zone } from './format.js';
 import { brief } from './payload.js';
-import { empty, searchField, sentence } from './pieces.js';
+import { empty, searchField, sentence, stale } from './pieces.js';
 import { openRecord } from './record.js';
-import { ask, pause } from './server.js';
+import { KEPT_LIVE, Search } from './search.js';
 
 const STARTS = { newest: 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time', live: 'Live' };
 const SEARCHED = ['start', 'offset', 'time', 'partition', 'key', 'text', 'isolation', 'filter', 'columns', 'keyFormat', 'valueFormat'];
-const WANTED = 50;
-const KEPT_LIVE = 500;
-// A search that finds nothing asks whether to go on after this time.
-const PATIENCE = 60000;
-
-// One search. It asks for part after part until enough is found.
-class Search {
-  constructor(topic, parameters, changed) {
-    this.parameters = { topic, ...parameters };
-    this.changed = changed;
-    this.records = [];
-    this.columns = [];
-    this.searched = 0;
-    this.bytes = 0;
-    this.stop = new AbortController();
-  }
-
-  get isLive() { return this.parameters.start === 'live'; }
-  get isFiltered() { return Boolean(this.parameters.key || this.parameters.text || this.parameters.filter); }
-
-  async more() {
-    if (this.isRunning) return;
-    this.isRunning = true;
-    this.failure = null;
-    this.changed();
-    const [started, goal] = [Date.now(), this.records.length + WANTED];
-    while (!this.stop.signal.aborted) {
-      try {
-        const asked = { ...this.parameters, cursor: this.cursor, tail: this.isLive ? 1 : '', limit: this.isLive ? WANTED : goal - this.records.length };
-        this.take(await ask('records', asked, { signal: this.stop.signal }));
-        this.failure = null;
-      } catch (error) {
-        if (error.name === 'AbortError') break;
-        this.failure = error;
-        if (!this.isLive || error.status === 400) break;
-        await pause(1000, this.stop.signal);
-      }
-      this.changed();
-      if (!this.isLive && (this.isDone || this.records.length >= goal || Date.now() - started > PATIENCE)) break;
-    }
-    this.isRunning = false;
-    this.changed();
-  }
-
-  take(part) {
-    this.cursor = part.cursor;
-    this.isDone = part.isDone || (part.failures.length > 0 && !part.records.length && !part.searched);
-    this.searched += part.searched;
-    this.bytes += part.bytes;
-    this.isHeldBack = part.isHeldBack;
-    this.failures = part.failures;
-    this.columns = part.columns;
-    this.unseenFields = part.unseenFields.filter(path => this.unseenFields?.includes(path) ?? true);
-    if (!this.mismatches?.length) this.mismatches = part.mismatches;
-    this.schemaFailure ??= part.schemaFailure;
-    // What comes live stands on top, like everything new.
-    if (this.isLive) this.records = [...part.records.reverse(), ...this.records].slice(0, KEPT_LIVE);
-    else this.records.push(...part.records);
-  }
-
-  end() {
-    this.stop.abort();
-    this.isStopped = true;
-    this.changed();
-  }
-}
 
 const keyOf = record => `${record.partition}:${record.offset}`;
 
 export function recordsTab(page, topic) {
   let search = null;
   let asked = null;
-  let partitions = 0;
+  let [partitions, topicId] = [0, undefined];
   const detail = openRecord(page, topic);
-  const selection = new Selection(page, topic);
-  const wanted = () => Object.fromEntries(SEARCHED.map(name => [name, page.parameters[name]]));
+  let selection = new Selection(page, topic);
+  const wanted = () => ({ ...Object.fromEntries(SEARCHED.map(name => [name, page.parameters[name]])), zone: page.parameters.filter && (page.parameters.zone ?? times.zoneName) });
 
   const restart = () => {
     const next = JSON.stringify(wanted());
     if (next === asked) return;
     asked = next;
-    search?.stop.abort();
+    search?.stop();
     const { start, offset, time: from } = page.parameters;
     // An offset or a time that is still to be typed.
     if ((start === 'offset' && !offset) || (start === 'time' && !from)) { search = null; return; }
-    search = new Search(topic, wanted(), () => page.redraw());
+    search = new Search({ topic, ...wanted() }, () => page.redraw());
     search.more();
   };
   const again = () => { asked = null; restart(); page.redraw(); };
   const choose = (changes, isStep) => { page.go({ ...page.parameters, ...changes }, isStep); restart(); };
-  page.signal.addEventListener('abort', () => search?.stop.abort());
+  page.signal.addEventListener('abort', () => search?.stop());
   page.onParameters = restart;
+  page.onZone = () => choose(withZone(page.parameters.filter ?? ''));
   page.onWritten = () => search?.isLive || again();
   page.onEscape = () => { if (!page.parameters.record) return false; choose({ record: '' }, true); };
   restart();
 
   return state => {
     partitions = state?.partitions ?? partitions;
-    const opened = detail(search?.records.find(record => keyOf(record) === page.parameters.record), partitions);
+    if (state && state.id !== topicId) {
+      topicId = state.id;
+      if (search?.parameters.topic_id && search.parameters.topic_id !== topicId) again();
+    }
+    if (selection.topicId !== search?.parameters.topic_id && search?.parameters.topic_id) selection = new Selection(page, topic, search.parameters.topic_id);
+    const starts = new Map(state?.id === search?.parameters.topic_id ? state?.partitionList.map(({ index, first }) => [index, first]) : []);
+    const isDeleted = ({ partition, offset }) => offset < starts.get(partition);
+    search?.drop(isDeleted);
+    const [partition, offset] = (page.parameters.record ?? '').split(':').map(Number);
+    const version = `${search?.parameters.topic_id ?? topicId} ${isDeleted({ partition, offset })}`;
+    const opened = detail(search?.records.find(record => keyOf(record) === page.parameters.record), partitions, version);
     return h('section.records', { 'aria-label': 'Records' },
       toolbar(page, partitions, choose),
-      fieldBar(page, search, choose),
+      fieldBar(page, () => search, choose),
+      stale(page),
       search ? status(search, again, choose) : h('p.status', {}, page.parameters.start === 'time' ? 'Choose a time to start there.' : 'Type an offset to start there.'),
       h('div', { class: opened ? 'split' : '' }, h('div.list', {}, search && list(page, search, choose, selection)), opened));
   };
 }
+
+// The address keeps the zone of a filter's times, so that it finds the same records for everybody.
+const withZone = filter => ({ filter, zone: filter.includes('$timestamp') ? times.zoneName : '' });
 
 // Numbers are copied from tables, with signs between the thousands.
 const digits = text => text.replace(/[\s,._'’]/g, '');
@@ -152,32 +101,50 @@ function toolbar(page, partitions, choose) {
     searchField('Search keys, values and headers', text, () => {}, { class: 'text', 'data-key': 'text', ...typed(page, choose, 'text') }));
 }
 
-// A filter is applied by Enter, because half of one is not valid.
-function fieldBar(page, search, choose) {
-  const { onchange } = typed(page, choose, 'filter', text => text.trim());
+// A filter is applied by Enter or by leaving its field, because half of one is not valid. A click on a button can thus
+// start a new search, which `current` returns.
+function fieldBar(page, current, choose) {
+  const { onchange } = typed(page, ({ filter, ...others }) => choose({ ...others, ...withZone(filter) }), 'filter', text => text.trim());
+  const search = current();
   return h('div.toolbar', {},
-    searchField('Filter by fields', page.parameters.filter ?? '', text => text || choose({ filter: '' }), { class: 'text mono', 'data-search': null, 'data-key': 'filter', autocapitalize: 'none', onchange,
+    searchField('Filter by fields', page.parameters.filter ?? '', text => text || choose(withZone('')), { class: 'text mono', 'data-search': null, 'data-key': 'filter', autocapitalize: 'none', onchange,
       placeholder: 'Filter by fields: after.city = "Oslo" and after.total > 100', title: 'Operators: = != < <= > >= contains, joined by and, or. $key and $headers select the other parts. Enter applies the filter.' }),
-    h('button', { type: 'button', disabled: !search, onclick: () => openColumns(page, search, choose) }, 'Columns'),
-    h('button', { type: 'button', disabled: !search?.records.length, onclick: () => openExport(page, search) }, 'Export'));
+    h('button', { type: 'button', disabled: !search, onclick: () => openColumns(page, current(), choose) }, 'Columns'),
+    h('button', { type: 'button', disabled: !search, onclick: () => openExport(page, current()) }, 'Export'));
+}
+
+const quietButton = (text, onclick) => h('button.quiet', { type: 'button', onclick, 'data-key': text === 'Continue' ? 'Stop' : text }, text);
+
+const clock = ms => time(ms, { withDate: false, seconds: true });
+
+function liveStatus(search) {
+  const state = !search.isRunning ? ['Stopped at ', clock(search.asOf)] : search.failure ? ['No response since ', clock(search.asOf)]
+    : [search.behindSince === null ? 'Waiting for new records' : 'Catching up', h('span.pulse', { 'aria-hidden': 'true' })];
+  return [h('span', {}, state), search.isRunning ? quietButton('Stop', () => search.stop()) : quietButton('Continue', () => search.more()),
+    search.skipped > 0 && h('span', {}, `Skipped up to ${plural(search.skipped, 'record')} to keep up.`),
+    search.listed.matches > KEPT_LIVE && h('span', {}, `Only the newest ${KEPT_LIVE} are listed.`)];
+}
+
+function searchStatus(search, again) {
+  const { isFiltered, isRunning, records, progress: { cursor, isDone, searched, matches, bytes: size } } = search;
+  const found = `${plural(matches, 'record')} found in ${plural(searched, 'record')}, ${bytes(size)}`;
+  if (isRunning) return isFiltered ? [h('span', {}, searched ? `Searching: ${found}` : 'Searching'), quietButton('Stop', () => search.stop())] : !records.length && 'Loading';
+  return [
+    isFiltered && cursor && h('span', {}, found, !isDone && ' so far'),
+    !search.isDone && !search.failure && !records.length && quietButton('Search further', () => search.more()),
+    isFiltered && !isDone && quietButton('Count all', () => search.count()),
+    h('span', {}, 'As of ', clock(search.asOf)), quietButton('Refresh', again),
+  ];
 }
 
 // What the search has done so far, and what can be done about it.
 function status(search, again, choose) {
-  const { start } = search.parameters;
-  const { isFiltered } = search;
-  const amount = `${plural(search.searched, 'record')}, ${bytes(search.bytes)}`;
-  let words = null;
-  if (search.isLive) words = search.isRunning ? ['Waiting for new records', h('span.pulse', { 'aria-hidden': 'true' })] : 'Stopped';
-  else if (search.isRunning) words = isFiltered ? (search.searched ? `Searching: ${amount}` : 'Searching') : search.records.length ? null : 'Loading';
-  else if (isFiltered && search.cursor) words = `${plural(search.records.length, 'record')} found in ${amount}${search.isDone ? '' : ' so far'}`;
-  const stop = search.isRunning && (isFiltered || search.isLive) && h('button.quiet', { type: 'button', onclick: () => search.end() }, 'Stop');
-  const restart = search.isLive && !search.isRunning && h('button.quiet', { type: 'button', onclick: again }, 'Continue');
-  const goOn = !search.isLive && !search.isRunning && !search.isDone && !search.isStopped && !search.failure && !search.records.length
-    && h('button.quiet', { type: 'button', onclick: () => search.more() }, 'Search further');
+  const { start, zone: filterZone, filter } = search.parameters;
   return [
-    h('p.status', { role: 'status', 'data-key': 'status' }, words && h('span', {}, words), stop, restart, goOn),
-    search.searched > 0 && search.unseenFields.length > 0 && h('p.stale', {}, 'No searched record has the field ', h('code', {}, search.unseenFields.join(', ')),
+    h('p.status', { role: 'status', 'data-key': 'status' }, search.isLive ? liveStatus(search) : searchStatus(search, again)),
+    search.deleted > 0 && !search.isLive && h('p.stale', {}, `${plural(search.deleted, 'listed record has', 'listed records have')} been deleted since.`),
+    filter?.includes('$timestamp') && filterZone !== times.zoneName && h('p.stale', {}, `The filter reads the times of $timestamp in ${filterZone}.`),
+    search.progress.searched > 0 && search.unseenFields.length > 0 && h('p.stale', {}, 'No searched record has the field ', h('code', {}, search.unseenFields.join(', ')),
       '. Give the whole path, in the same case as in the record.'),
     search.mismatches?.length > 0 && h('p.stale', {}, sentence(`the filter ${search.mismatches.join('; it ')}`)),
     search.failures?.length > 0 && h('p.stale', {}, `Partition ${search.failures.map(([partition]) => partition).join(', ')} cannot be read: ${search.failures[0][1]}`),
@@ -192,13 +159,13 @@ function status(search, again, choose) {
 
 function list(page, search, choose, selection) {
   const { records, isRunning, isDone, isLive, isFiltered } = search;
-  if (!records.length) return isRunning || search.failure || search.failures?.length ? null : nothing(search);
+  if (!records.length) return isRunning || search.failure || search.failures.length || search.deleted ? null : nothing(search);
   // The date is left out while it is today's.
   const isToday = record => new Date(record.time).toDateString() === new Date().toDateString();
   const withDate = !records.every(isToday);
   const columns = measure(search);
   const value = record => !columns.length ? brief(record.value)
-    : record.columns.map((field, index) => h('span.cell', { ...columns[index], title: field?.text }, cell(field)));
+    : record.columns.map((field, index) => h('span.cell', { ...columns[index], title: field?.text, 'data-label': search.columns[index] }, cell(field)));
   const row = record => {
     const key = keyOf(record);
     const isOpen = page.parameters.record === key;
@@ -223,8 +190,8 @@ function list(page, search, choose, selection) {
   ];
 }
 
-function nothing({ parameters, isDone, isLive, isFiltered, searched }) {
-  if (isLive) return null;
+function nothing({ parameters, isDone, isLive, isFiltered, progress: { searched, matches } }) {
+  if (isLive || matches > 0) return null;
   if (isFiltered) {
     return empty(isDone ? 'No matches' : 'Nothing found so far', isDone ? `All ${plural(searched, 'record')} were searched. ${parameters.filter ? 'In a filter, = matches the whole text in the same case, and contains matches a part in any case.' : 'The search matches substrings and ignores case.'}` : 'Choose a later or earlier start, or one partition, to search less.');
   }

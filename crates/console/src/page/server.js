@@ -7,6 +7,8 @@ export class Failure extends Error {
   }
 }
 
+// The node gives up on its own requests much earlier.
+const TIMEOUT_MS = 45000;
 const LOGIN_REQUESTS = ['login', 'logout', 'sso-start', 'sso-finish'];
 
 // Resolves with the node's answer once it asks for a login.
@@ -22,7 +24,9 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined && value !== null && value !== '');
   const query = new URLSearchParams(given).toString();
   const headers = { 'X-Raftsman-Console': '1' };
-  const options = body ? { method: 'POST', headers, signal, body: JSON.stringify(body) } : { headers, signal };
+  // A download may take longer on a slow link.
+  const signals = [signal, !asBlob && AbortSignal.timeout(TIMEOUT_MS)].filter(Boolean);
+  const options = { headers, signal: AbortSignal.any(signals), ...body && { method: 'POST', body: JSON.stringify(body) } };
   let response;
   try {
     response = await fetch(`api/${name}${query && '?'}${query}`, options);

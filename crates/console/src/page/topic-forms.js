@@ -2,59 +2,49 @@
 
 import { h } from './dom.js';
 import { beside, checkbox, clusterNow, input, numberOrNull, openForm, select, warning, wholeNumber } from './form.js';
-import { bytes, meaning, plural } from './format.js';
+import { bytes, duration, meaning, number, plural } from './format.js';
 import { link } from './pieces.js';
 import { ask } from './server.js';
-import { unitsOf, withoutUnit } from './units.js';
 
 /**
  * @typedef {import('./loading.js').Page} Page
  * @typedef {import('./form.js').Values} Values
- * @typedef {{ name: string, partitions: number, bytes: number | null }} Topic
+ * @typedef {{ name: string, id: string, partitions: number, bytes: number | null, recoveryMs: number | null }} Topic
  * @typedef {{ name: string, value: string | null, about: string | null, isOwn: boolean }} Setting
+ * @typedef {{ value: string | null, losses: string[] }} SettingPreview
+ * @typedef {{ records: number, cuts: Record<string, number>, note: string | null }} Trim
+ * @typedef {{ groups: { name: string }[], found: number, isIncomplete: boolean }} Readers
  */
 
 const DEFAULT = 'The cluster’s default';
 const POLICIES = { '': DEFAULT, delete: 'Delete old records', compact: 'Keep each key’s latest', 'compact,delete': 'Both' };
-
-/**
- * The value that a text stands for, or nothing while it is not understood.
- * @param {string} name
- * @param {string} [text]
- */
-function valueSoFar(name, text = '') {
-  try { return withoutUnit(text, unitsOf(name)); } catch { return undefined; }
-}
+/** @type {Record<string, string>} */
+const EXAMPLES = { ms: '7 days, 12 h or 30 min', bytes: '500 kB, 10 MB or 1 GiB' };
+const NAMED_GROUPS = 10;
 
 /**
  * @param {string} name
- * @param {string} [text]
+ * @param {string | null} [value] As the node has read it.
  */
-function unitHint(name, text) {
-  const [units, value] = [unitsOf(name), valueSoFar(name, text)];
-  const exact = `${value} ${name.split('.').at(-1)}`;
-  return units && (value ? `That is ${(value === text?.trim() && meaning(name, value)) || exact}.` : `Such as ${units.example}.`);
+function unitHint(name, value) {
+  const unit = name.split('.').at(-1) ?? '';
+  if (!(unit in EXAMPLES)) return undefined;
+  const meant = meaning(name, value);
+  return value ? `That is ${meant ? `${meant} (${value})` : `${value} ${unit}`}.` : `Such as ${EXAMPLES[unit]}.`;
 }
 
-/** @param {Values} values */
-function settingsOf({ policy, retention, more = '' }) {
-  if (/^\s*\d{1,3}\s*$/.test(retention ?? '')) throw new Error(`Say for how long with a unit, as in ${retention.trim()} days`);
-  const lines = more.split('\n').map(line => line.trim()).filter(line => line && !line.startsWith('#'));
-  const pairs = [['cleanup.policy', policy], ['retention.ms', retention]].filter(([, value]) => value?.trim());
-  for (const line of lines) {
-    const [, name, value] = line.match(/^([^=:\s]+)\s*[=:](.*)$/) ?? [];
-    if (!name) throw new Error(`“${line}” is not a setting: write name=value`);
-    if (pairs.some(([earlier]) => earlier === name)) throw new Error(`“${name}” is set twice`);
-    pairs.push([name, value]);
-  }
-  return Object.fromEntries(pairs.map(([name, value]) => [name, withoutUnit(value, unitsOf(name))]));
-}
+/** @param {Topic} topic */
+const identity = ({ name, id }) => ({ name, topic_id: id });
 
 /** @param {Page} page */
 export const createTopic = page => openForm(page, {
   title: 'Create a topic',
   verb: 'Create',
-  fields: values => [
+  preview: {
+    of: ({ retention }) => retention?.trim() ? { setting: 'retention.ms', text: retention } : null,
+    load: (parameters, signal) => ask('typed', parameters, { signal }),
+  },
+  fields: (values, /** @type {{ value: string } | null} */ retention) => [
     input(values, 'name', 'Name', { required: true, hint: 'Letters, digits, dots, hyphens and underscores.' }),
     beside(
       input(values, 'partitions', 'Partitions', { ...wholeNumber(1), placeholder: DEFAULT, hint: 'More can be added later.' }),
@@ -62,51 +52,51 @@ export const createTopic = page => openForm(page, {
         hint: `The cluster has ${plural(clusterNow().brokers?.length, 'broker')}.` })),
     beside(
       select(values, 'policy', 'Cleanup', POLICIES),
-      input(values, 'retention', 'Keep records for', { placeholder: DEFAULT, hint: unitHint('retention.ms', values.retention) })),
+      input(values, 'retention', 'Keep records for', { placeholder: DEFAULT, hint: unitHint('retention.ms', retention?.value) })),
     input(values, 'more', 'More settings', { rows: 3, placeholder: 'retention.bytes=10 GB', hint: 'One per line.' }),
   ],
   async submit(values) {
     const [partitions, replicas] = [values.partitions, values.replicas].map(numberOrNull);
     const name = values.name.trim();
-    await ask('create-topic', { name }, { body: { partitions, replicas, settings: settingsOf(values) } });
+    const settings = Object.fromEntries([['cleanup.policy', values.policy], ['retention.ms', values.retention]].filter(([, text]) => text?.trim()));
+    await ask('create-topic', { name }, { body: { partitions, replicas, settings, lines: values.more } });
     location.hash = link('topics', name);
     return 'The topic was created';
   },
 });
 
 /**
- * @param {Setting} setting
- * @param {Values} values
+ * The name of the box that accepts the losses. A tick does not carry over to another value.
+ * @param {SettingPreview} preview
  */
-function mayDeleteRecords({ name, value: before }, { value, useDefault }) {
-  const after = valueSoFar(name, value);
-  if (name === 'cleanup.policy') return Boolean(useDefault) || after !== before;
-  /** @param {unknown} text */
-  const limit = text => Number(text) < 0 ? Infinity : Number(text);
-  return name.startsWith('retention.') && (Boolean(useDefault) || limit(after) < limit(before));
-}
+const acceptance = ({ value }) => `accepts ${value}`;
 
-/** @type {(page: Page, topic: string, setting: Setting) => void} */
+/** @type {(page: Page, topic: Topic, setting: Setting) => void} */
 export const changeSetting = (page, topic, setting) => openForm(page, {
-  title: 'Change',
-  about: setting.name,
+  title: `Change ${setting.name} of`,
+  about: topic.name,
   verb: 'Save',
   initial: { value: setting.value ?? '' },
-  fields: values => [
+  preview: {
+    of: ({ value, useDefault }) => useDefault ? { use_default: 1 } : value === (setting.value ?? '') ? null : { value },
+    load: (parameters, signal) => ask('topic-change', { ...identity(topic), setting: setting.name, ...parameters }, { signal }),
+  },
+  fields: (values, /** @type {SettingPreview | null} */ preview) => [
     h('p.soft', {}, setting.about),
-    input(values, 'value', 'Value', { disabled: Boolean(values.useDefault), hint: unitHint(setting.name, values.value) }),
+    input(values, 'value', 'Value', { disabled: Boolean(values.useDefault), hint: unitHint(setting.name, preview?.value) }),
     setting.isOwn && checkbox(values, 'useDefault', 'Use the cluster’s default'),
-    mayDeleteRecords(setting, values) && warning(checkbox(values, 'isAccepted', 'I know that this may delete records permanently', true)),
+    preview && preview.losses.length > 0 && warning(preview.losses.join(' '),
+      checkbox(values, acceptance(preview), 'I know that this may delete records permanently', true)),
   ],
-  async submit({ value, useDefault }) {
-    const body = { [setting.name]: useDefault ? null : withoutUnit(value, unitsOf(setting.name)) };
-    await ask('topic-settings', { name: topic }, { body });
+  async submit(values, preview) {
+    const body = { [setting.name]: values.useDefault ? null : values.value };
+    await ask('topic-settings', { ...identity(topic), accepts_loss: preview && values[acceptance(preview)] }, { body });
     return 'The setting was saved';
   },
 });
 
 /** @type {(page: Page, topic: Topic) => void} */
-export const addPartitions = (page, { name, partitions }) => openForm(page, {
+export const addPartitions = (page, { name, id, partitions }) => openForm(page, {
   title: 'Add partitions to',
   about: name,
   verb: 'Add',
@@ -116,7 +106,7 @@ export const addPartitions = (page, { name, partitions }) => openForm(page, {
     warning('Partitions cannot be removed again. New records of a key may go to another partition than its older ones.'),
   ],
   async submit({ total }) {
-    await ask('add-partitions', { name }, { body: { total: Number(total) } });
+    await ask('add-partitions', { name, topic_id: id }, { body: { total: Number(total) } });
     return 'The partitions were added';
   },
 });
@@ -124,42 +114,65 @@ export const addPartitions = (page, { name, partitions }) => openForm(page, {
 /** @param {Values} values */
 const confirmation = values => input(values, 'confirmed', 'Type the topic’s name to confirm');
 
+/** @param {Trim} trim */
+function trimText({ records, cuts, note }) {
+  const partitions = Object.entries(cuts);
+  if (partitions.length === 0) return 'There is nothing to delete.';
+  const place = partitions.length === 1 ? `before offset ${number(partitions[0][1])} of partition ${partitions[0][0]}` : `in ${plural(partitions.length, 'partition')}`;
+  return `${note ?? ''} This deletes up to ${plural(records, 'record')} ${place}. Later records, the topic and its settings stay.`;
+}
+
 /** @type {(page: Page, topic: Topic) => void} */
-export const deleteRecords = (page, { name, partitions }) => openForm(page, {
+export const deleteRecords = (page, topic) => openForm(page, {
   title: 'Delete records of',
-  about: name,
+  about: topic.name,
   verb: 'Delete permanently',
   isDangerous: true,
-  fields: values => [
+  preview: {
+    of: ({ partition = '', before = '' }) => ({ partition, before }),
+    load: (parameters, signal) => ask('delete-records', { ...identity(topic), ...parameters }, { signal }),
+  },
+  fields: (values, /** @type {Trim | null} */ trim) => [
     beside(
-      input(values, 'partition', 'Partition', { ...wholeNumber(0, partitions - 1), placeholder: 'All', required: Boolean(values.before) }),
+      input(values, 'partition', 'Partition', { ...wholeNumber(0, topic.partitions - 1), placeholder: 'All' }),
       input(values, 'before', 'Before offset', { ...wholeNumber(0, Number.MAX_SAFE_INTEGER), placeholder: 'The end' })),
-    warning(values.before ? `The records before offset ${values.before}` : 'All records', ' of ',
-      values.partition ? `partition ${values.partition}` : 'every partition', ' are deleted. The topic and its settings stay.'),
+    warning(trim ? trimText(trim) : 'The number of records is not known yet.'),
     confirmation(values),
   ],
-  isReady: ({ confirmed }) => confirmed?.trim() === name,
-  async submit({ partition, before }) {
-    await ask('delete-records', { name }, { body: { partition: numberOrNull(partition), before: numberOrNull(before) } });
+  isReady: ({ confirmed }, trim) => confirmed?.trim() === topic.name && Boolean(trim?.records),
+  async submit(_, trim) {
+    await ask('delete-records', identity(topic), { body: trim?.cuts });
     page.onWritten?.();
     return 'The records were deleted';
   },
 });
 
+/** @param {Readers} readers */
+function readersText({ groups, found, isIncomplete }) {
+  const names = groups.slice(0, NAMED_GROUPS).map(({ name }) => name);
+  const known = found === 0 ? 'No group is known to read it.'
+    : `${plural(found, 'group loses its', 'groups lose their')} offsets for it: ${names.join(', ')}${found > names.length ? ' and more' : ''}.`;
+  return isIncomplete || clusterNow().isRestricted ? `${known} There may be groups that are not listed.` : known;
+}
+
 /** @type {(page: Page, topic: Topic) => void} */
-export const deleteTopic = (page, { name, bytes: size }) => openForm(page, {
+export const deleteTopic = (page, topic) => openForm(page, {
   title: 'Delete the topic',
-  about: name,
-  verb: 'Delete permanently',
+  about: topic.name,
+  verb: 'Delete',
   isDangerous: true,
-  fields: values => [
-    warning(`Its records${size ? ` (${bytes(size)})` : ''}, its settings and the groups’ offsets for it are deleted. The console cannot undo this.`,
-      name === '_schemas' && ' It holds all schemas: without them, records that name one cannot be read.'),
+  // The groups are only named, so a missing coordinator does not prevent the deletion.
+  preview: { load: (_, signal) => ask('groups', { topic: topic.name }, { signal }) },
+  fields: (values, /** @type {Readers | null} */ readers) => [
+    warning(`Its records${topic.bytes ? ` (${bytes(topic.bytes)})` : ''} and its settings are deleted. `,
+      readers ? readersText(readers) : 'Its groups are not known yet.'),
+    h('p.soft', {}, topic.recoveryMs ? [h('code', {}, `raftsman topics undelete ${topic.name}`),
+      ` can recover it within deleted.topic.retention.ms, which is ${duration(topic.recoveryMs)} on this node.`] : 'This cannot be undone.'),
     confirmation(values),
   ],
-  isReady: ({ confirmed }) => confirmed?.trim() === name,
+  isReady: ({ confirmed }) => confirmed?.trim() === topic.name,
   async submit() {
-    await ask('delete-topic', { name }, { body: {} });
+    await ask('delete-topic', identity(topic), { body: {} });
     location.hash = link('topics');
     return 'The topic was deleted';
   },

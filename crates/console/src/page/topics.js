@@ -10,7 +10,7 @@ import { groupTable, incomplete } from './groups.js';
 import { followHistory } from './history.js';
 import { live } from './live.js';
 import { may } from './permissions.js';
-import { bar, empty, link, loading, replicas, searchField, sortable, sorted, stale, trouble } from './pieces.js';
+import { bar, empty, link, loading, noneYet, replicas, searchField, sortable, sorted, stale, trouble } from './pieces.js';
 import { openProduce } from './produce.js';
 import { recordsTab } from './records.js';
 import { ask } from './server.js';
@@ -52,7 +52,7 @@ export function topics(page) {
 
 const noTopics = needle => needle
   ? empty('No topic has such a name', 'The filter matches substrings and ignores case.')
-  : empty('There are no topics yet', 'Create the first one: ', h('code', {}, `raftsman topics create orders -b ${live.cluster?.brokers[0]?.address ?? '127.0.0.1:9092'}`));
+  : noneYet('topics', 'Create one: ', h('code', {}, `raftsman topics create orders -b ${live.cluster?.brokers[0]?.address ?? '127.0.0.1:9092'}`));
 
 const severity = topic => topic.leaderless ? 4 : topic.readOnly ? 3 : topic.underReplicated ? 2 : topic.moving ? 1 : 0;
 
@@ -192,8 +192,8 @@ function historyTab(page, name) {
 function settingsTab(page, name) {
   let settings = null;
   page.every(15000, async () => { ({ settings } = await ask('topic-settings', { name }, { signal: page.signal })); });
-  const button = setting => action(may(page, 'AlterConfigs', 'topic', name), 'Change', () => changeSetting(page, name, setting), 'quiet', setting.name);
-  return () => settings ? settingsList(page, settings, 'this topic', button) : page.failure ? trouble(page.failure) : loading();
+  const button = topic => setting => action(may(page, 'AlterConfigs', 'topic', name), 'Change', () => changeSetting(page, topic, setting), 'quiet', setting.name);
+  return state => settings && state ? [stale(page), settingsList(page, settings, 'this topic', button(state))] : page.failure ? trouble(page.failure) : loading();
 }
 
 function groupsTab(page, name) {

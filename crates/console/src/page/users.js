@@ -21,7 +21,7 @@ export function users(page) {
   const row = user => h('tr', { 'data-key': user.name, 'data-row': true },
     h('th.wrap', { scope: 'row' }, h('span.mono', {}, user.name), isSelf(user) && h('span.tag', {}, 'you')),
     h('td', {}, user.mechanisms.join(', ')),
-    h('td', {}, h('a', { href: `${link('acls')}?${new URLSearchParams({ find: `User:${user.name}` })}` }, 'ACLs')),
+    h('td', {}, h('a', { href: `${link('acls')}?${new URLSearchParams({ principal: `User:${user.name}` })}` }, 'ACLs')),
     h('td.buttons', {}, action(may(page, 'Alter', 'cluster'), 'Change password', () => setPassword(page, user), 'quiet', `of ${user.name}`),
       action(may(page, 'Alter', 'cluster'), 'Delete', () => deleteUser(page, user), 'quiet', user.name)));
   return accessTab(page, 'users', filteredList(page, 'users', {}, (/** @type {{ rows: User[], found: number }} */ { rows }) => ({
@@ -62,7 +62,7 @@ const setPassword = (page, user) => openForm(page, {
   async submit(values) {
     const password = values.isGenerated ? values.generated : values.password;
     const body = { password, mechanisms: MECHANISMS.filter(name => values[name]), isNew: !user };
-    await ask('user', { name: user?.name ?? values.name.trim() }, { body });
+    await ask('user', { name: user?.name ?? values.name }, { body });
     return user ? 'The password was changed' : 'The user was created';
   },
 });
@@ -73,7 +73,8 @@ const deleteUser = (page, user) => openForm(page, {
   about: user.name,
   verb: 'Delete permanently',
   isDangerous: true,
-  fields: () => warning(consequence(user), ' The user’s ACLs and quotas stay, and would apply to a new user of this name.'),
+  fields: () => warning('Its connected clients are disconnected, and its delegation tokens are deleted. Clients and nodes that use it can no longer authenticate. ',
+    'Its ACLs and quotas stay, and would apply to a new user of this name.'),
   async submit() {
     await ask('delete-user', { name: user.name }, { body: {} });
     return 'The user was deleted';

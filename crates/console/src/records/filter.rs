@@ -14,7 +14,11 @@ pub(super) struct Filter {
     key: Option<KeyFilter>,
     text: Option<Needle>,
     fields: Option<FieldFilter>,
+    /// Whether `text` is not searched in the headers that a broker adds to a dead letter.
+    is_of_jobs: bool,
 }
+
+const DEAD_LETTER_HEADERS: &str = "__dlq.errors.";
 
 #[derive(Debug, Clone)]
 enum KeyFilter {
@@ -33,11 +37,15 @@ impl Filter {
         Filter { key, text: text.map(Needle::new), ..Filter::default() }
     }
 
-    pub fn with_fields(self, conditions: Option<&str>) -> Result<Filter, Failure> {
-        let fields = conditions
-            .filter(|text| !text.trim().is_empty())
-            .map(|text| FieldFilter::parse(text, now_ms()))
-            .transpose();
+    /// Finds the dead letters whose job has the text.
+    pub fn of_jobs(text: Option<&str>) -> Filter {
+        Filter { is_of_jobs: true, ..Filter::new(None, text) }
+    }
+
+    /// `zone` is the time zone in which the page shows the records' timestamps.
+    pub fn with_fields(self, conditions: Option<&str>, zone: Option<&str>) -> Result<Filter, Failure> {
+        let parse = |text| FieldFilter::parse(text, now_ms())?.with_timestamps_in(zone.unwrap_or("UTC"), now_ms());
+        let fields = conditions.filter(|text| !text.trim().is_empty()).map(parse).transpose();
         let fields = fields.map_err(|why| Failure::bad_request(format!("the filter is not valid: {why}")))?;
         Ok(Filter { fields, ..self })
     }
@@ -72,6 +80,7 @@ impl Filter {
                 .record
                 .headers
                 .iter()
+                .filter(|(name, _)| !(self.is_of_jobs && name.starts_with(DEAD_LETTER_HEADERS)))
                 .flat_map(|(name, value)| [Some(name.as_bytes()), value.as_deref()])
                 .flatten();
             has(Part::Value, text) || has(Part::Key, text) || headers.any(|bytes| text.is_in(bytes))
@@ -85,11 +94,11 @@ impl Filter {
 #[cfg(test)]
 mod tests {
     use raftsman_client::ConsumerRecord;
+    use raftsman_http::schemas::sample::{Sample, record, registry};
     use raftsman_schemas::registry::wire::frame;
 
     use super::super::content::Layout;
     use super::*;
-    use raftsman_http::schemas::sample::{Sample, record, registry};
 
     fn finds_in(record: &ConsumerRecord, key: Option<&str>, text: Option<&str>) -> bool {
         let sample = Sample { current: Some(registry(3)), ..Sample::default() };
@@ -118,7 +127,7 @@ mod tests {
         let mut record = record(Some(&49i32.to_be_bytes()), &frame(9, br#"{"total":7}"#));
         record.headers = vec![("h.i".into(), Some("a".into())), ("h.i".into(), Some("b".into()))];
         let conditions = "totl = 7 or total = 7 and $key = 49 and $headers.h.i = a and $headers.'h.i' = b";
-        let filter = Filter::default().with_fields(Some(conditions)).unwrap();
+        let filter = Filter::default().with_fields(Some(conditions), None).unwrap();
         assert!(filter.matches(&Content::new(&record, &Sample::default().decoder(), &Layout::default())));
         assert_eq!(filter.unseen_fields(), ["totl"]);
         // 49 is stored as the digit 1.

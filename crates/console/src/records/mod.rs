@@ -17,27 +17,26 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use content::Layout;
+use filter::Filter;
 use raftsman_client::scan::Direction;
+pub(super) use raftsman_client::scan::Status;
 use raftsman_client::{Client, OffsetAt};
 use raftsman_env::time::{Instant, sleep, timeout};
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
 use raftsman_http::schemas::{Decoder, Schemas};
 use raftsman_types::TopicPartition;
-use serde_json::{Value, json};
-use tokio::sync::{Semaphore, SemaphorePermit};
-
-use crate::Shared;
-use crate::schemas::visible_schemas;
-use crate::topics;
-use crate::user::ConsoleUser;
-use content::Layout;
-use filter::Filter;
-pub(super) use raftsman_client::scan::Status;
 use scan::{Scan, Search};
+use serde_json::{Value, json};
 pub(super) use single::{Place, brief, find};
 pub(crate) use single::{part, record};
+use tokio::sync::{Semaphore, SemaphorePermit};
 use view::Detail;
+
+use crate::schemas::visible_schemas;
+use crate::user::ConsoleUser;
+use crate::{Shared, topics};
 
 /// Records in one response, if the page does not ask for another number, and at most.
 const RECORDS: usize = 50;
@@ -137,39 +136,52 @@ fn cursor(scans: &[Scan], direction: Direction) -> String {
 /// A part of a search.
 pub(crate) async fn records(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
     let name = query.need("topic")?;
-    let partitions = partitions(&console, name, query.number("partition")?)?;
+    let (topic_id, partitions) = partitions(&console, name, query.get("topic_id"), query.number("partition")?)?;
     let start = Start::of(&query)?;
     let search = Search {
         direction: start.direction(),
-        filter: Filter::new(query.get("key"), query.get("text")).with_fields(query.get("filter"))?,
+        filter: Filter::new(query.get("key"), query.get("text")).with_fields(query.get("filter"), query.get("zone"))?,
         layout: Layout::of(&query)?,
         detail: if query.get("export").is_some() { Detail::EXPORT } else { Detail::LIST },
         partition_bytes: search::RESULT_BYTES / partitions.len().max(1),
         limit: query.number("limit")?.unwrap_or(RECORDS).clamp(1, MAX_RECORDS),
+        only_counts: query.get("count").is_some(),
         read_committed: query.get("isolation") != Some("uncommitted"),
         slice: SLICE,
     };
     let (client, schemas) = (&user.client, visible_schemas(&console, &user));
-    if query.get("tail").is_some() {
+    let Json(mut part) = if query.get("tail").is_some() {
         let _turn = Turns::take(&console.turns.tails).await?;
-        return tail(client, schemas, partitions, start, &search).await;
-    }
-    let _turn = Turns::take(&console.turns.searches).await?;
-    let mut scans = scans(client, partitions, &start).await;
-    let decoder = search.layout.decoder(schemas);
-    let found = search::run(&mut scans, &search, client, &decoder, PART).await;
-    Ok(respond(found, &scans, &search, &decoder))
+        tail(client, schemas, partitions, start, &search, query.get("skip").is_some()).await
+    } else {
+        let _turn = Turns::take(&console.turns.searches).await?;
+        let mut scans = scans(client, partitions, &start).await;
+        let decoder = search.layout.decoder(schemas);
+        let found = search::run(&mut scans, &search, client, &decoder, PART).await;
+        respond(found, &scans, &search, &decoder)
+    };
+    // The topic may have been recreated during the search.
+    topics::find_same(&console.metadata.load(), name, Some(&topic_id))?;
+    part["topicId"] = topic_id.into();
+    Ok(Json(part))
 }
 
+/// The topic's ID, and its partitions.
+///
 /// # Errors
-/// The topic does not have the partition.
-fn partitions(console: &Shared, topic: &str, only: Option<i32>) -> Result<Vec<TopicPartition>, Failure> {
+/// The topic does not have the partition, or it has another ID than `shown`.
+fn partitions(
+    console: &Shared,
+    topic: &str,
+    shown: Option<&str>,
+    only: Option<i32>,
+) -> Result<(String, Vec<TopicPartition>), Failure> {
     let image = console.metadata.load();
-    let topic = topics::find(&image, topic)?;
+    let topic = topics::find_same(&image, topic, shown)?;
     let at = |partition: i32| TopicPartition { topic: topic.name.clone(), partition };
     match only {
-        None => Ok(topic.partitions.keys().copied().map(at).collect()),
-        Some(only) if topic.partitions.contains_key(&only) => Ok(vec![at(only)]),
+        None => Ok((topic.id.to_string(), topic.partitions.keys().copied().map(at).collect())),
+        Some(only) if topic.partitions.contains_key(&only) => Ok((topic.id.to_string(), vec![at(only)])),
         Some(only) => {
             let last = topic.partitions.len().saturating_sub(1);
             Err(Failure::not_found(format!("topic {} has partitions 0 to {last}, and no partition {only}", topic.name)))
@@ -229,7 +241,10 @@ fn scan_between(at: TopicPartition, position: i64, (first, end): (i64, i64), dir
 fn unreadable(at: TopicPartition, start: &Start, why: String) -> Scan {
     let position = match start {
         Start::Cursor(_, positions) => positions.get(&at.partition).copied().unwrap_or(0),
-        _ => 0,
+        // The next part starts at the end that the partition then has.
+        Start::Newest | Start::Next => i64::MAX,
+        Start::Offset(offset) => *offset,
+        Start::Oldest | Start::Time(_) => 0,
     };
     let mut scan = Scan::new(at, position, position);
     scan.failure = Some(why);
@@ -244,8 +259,10 @@ fn respond(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder
         "records": found,
         "cursor": cursor(scans, direction),
         "isDone": is_done,
-        "searched": scans.iter().map(|scan| scan.cursor.tally.records).sum::<i64>(),
-        "bytes": scans.iter().map(|scan| scan.cursor.tally.bytes).sum::<i64>(),
+        "searched": scans.iter().map(|scan| scan.examined().records).sum::<i64>(),
+        "bytes": scans.iter().map(|scan| scan.examined().bytes).sum::<i64>(),
+        "matches": scans.iter().map(|scan| scan.examined().matches).sum::<i64>(),
+        "skipped": scans.iter().map(|scan| scan.skipped).sum::<i64>(),
         "isHeldBack": scans.iter().any(|scan| scan.cursor.is_held_back),
         "failures": failures.collect::<Vec<_>>(),
         "columns": search.layout.columns.iter().map(|path| &path.text).collect::<Vec<_>>(),
@@ -255,26 +272,43 @@ fn respond(found: Vec<Value>, scans: &[Scan], search: &Search, decoder: &Decoder
     }))
 }
 
-/// Waits for records that fit. Without any, the response comes after a while and has only the cursor.
+/// Waits for records that fit. Without any, the response comes after a while and has only the cursor. The first
+/// response comes at once, so that the page has a cursor from which to continue. `skips` passes over all but the
+/// newest records.
 async fn tail(
     client: &Client,
     schemas: Schemas<'_>,
     partitions: Vec<TopicPartition>,
     mut start: Start,
     search: &Search,
-) -> HandlerResult {
-    let deadline = Instant::now() + TAIL;
+    skips: bool,
+) -> Json {
+    let deadline = Instant::now() + if start == Start::Next || skips { Duration::ZERO } else { TAIL };
     loop {
         let mut scans = scans(client, partitions.clone(), &start).await;
+        if skips {
+            skip_ahead(&mut scans, search.limit);
+        }
         let decoder = search.layout.decoder(schemas);
         let found = search::run(&mut scans, search, client, &decoder, PART).await;
         let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
-        if !found.is_empty() || Instant::now() >= deadline || has_failed {
-            return Ok(respond(found, &scans, search, &decoder));
+        let is_behind = scans.iter().any(|scan| !scan.cursor.is_done(Direction::Forward));
+        if !found.is_empty() || Instant::now() >= deadline || has_failed || is_behind {
+            return respond(found, &scans, search, &decoder);
         }
         let positions = scans.iter().map(|scan| (scan.cursor.at.partition, scan.resume_at(Direction::Forward)));
         start = Start::Cursor(Direction::Forward, positions.collect());
         sleep(TAIL_PAUSE).await;
+    }
+}
+
+/// Leaves each partition its share of the last `kept` offsets, and at least one.
+fn skip_ahead(scans: &mut [Scan], kept: usize) {
+    let behind = scans.iter().filter(|scan| scan.cursor.remaining() > 0).count();
+    let share = i64::try_from(kept / behind.max(1)).unwrap_or(1).max(1);
+    for scan in scans {
+        scan.skipped = (scan.cursor.remaining() - share).max(0);
+        scan.cursor.position += scan.skipped;
     }
 }
 

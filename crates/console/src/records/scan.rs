@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use raftsman_client::ConsumerRecord;
-use raftsman_client::scan::{Cursor, Direction, Read, ScanOptions, Status};
+use raftsman_client::scan::{Cursor, Direction, Read, ScanOptions, Status, size};
 use raftsman_env::time::Instant;
 use raftsman_http::schemas::Decoder;
 use raftsman_types::TopicPartition;
@@ -25,6 +25,8 @@ pub(super) struct Search {
     pub partition_bytes: usize,
     /// The search ends after this many records.
     pub limit: usize,
+    /// Counts the records that match instead of returning them.
+    pub only_counts: bool,
     pub read_committed: bool,
     /// How long one piece is examined before its rest is left for later. A small record can take
     /// long to decode, and the console has one thread.
@@ -46,6 +48,15 @@ pub(super) struct Found {
     pub time: i64,
     pub offset: i64,
     pub view: Value,
+    /// What the scan had examined before it.
+    earlier: Examined,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(super) struct Examined {
+    pub records: i64,
+    pub bytes: i64,
+    pub matches: i64,
 }
 
 /// The search in one partition.
@@ -56,11 +67,25 @@ pub(super) struct Scan {
     pub found: VecDeque<Found>,
     /// Why the partition cannot be read.
     pub failure: Option<String>,
+    /// The offsets that a live view has passed over.
+    pub skipped: i64,
+    examined: Examined,
 }
 
 impl Scan {
     pub fn new(at: TopicPartition, position: i64, last: i64) -> Scan {
-        Scan { cursor: Cursor::new(at, position, last), found: VecDeque::new(), failure: None }
+        Scan {
+            cursor: Cursor::new(at, position, last),
+            found: VecDeque::new(),
+            failure: None,
+            skipped: 0,
+            examined: Examined::default(),
+        }
+    }
+
+    /// What was examined before [`resume_at`](Self::resume_at), so that the parts of a search add up.
+    pub fn examined(&self) -> Examined {
+        self.found.front().map_or(self.examined, |next| next.earlier)
     }
 
     /// Where to go on. Found records that were not returned are found again.
@@ -88,10 +113,14 @@ impl Scan {
         for (index, (record, status)) in records.iter().enumerate() {
             decoder.prepare(record).await;
             let content = Content::new(record, decoder, &search.layout);
-            if search.filter.matches(&content) {
+            let (earlier, matches) = (self.examined, search.filter.matches(&content));
+            self.examined.records += 1;
+            self.examined.bytes += size(record);
+            self.examined.matches += i64::from(matches);
+            if matches && !search.only_counts {
                 let view = view(&content, *status, search.detail);
                 found_bytes += weight(&view);
-                self.found.push_back(Found { time: record.timestamp_ms, offset: record.offset, view });
+                self.found.push_back(Found { time: record.timestamp_ms, offset: record.offset, view, earlier });
             }
             if self.found.len() >= search.limit
                 || found_bytes >= search.partition_bytes

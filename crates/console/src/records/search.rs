@@ -68,14 +68,14 @@ mod tests {
     use std::cell::Cell;
 
     use raftsman_client::{ClientError, ConsumerRecord, ReadRecords, ReadRequest};
+    use raftsman_http::schemas::sample;
+    use raftsman_http::schemas::sample::Sample;
     use raftsman_types::TopicPartition;
 
     use super::super::content::Layout;
     use super::super::filter::Filter;
     use super::super::view::Detail;
     use super::*;
-    use raftsman_http::schemas::sample;
-    use raftsman_http::schemas::sample::Sample;
 
     /// Partitions whose record at offset `o` has the time `o * 10 + partition` and the value `o`.
     /// Every third offset is empty, as after compaction.
@@ -116,6 +116,7 @@ mod tests {
             detail: Detail::LIST,
             partition_bytes: 64 << 10,
             limit,
+            only_counts: false,
             read_committed: true,
             slice: LONG,
         }
@@ -138,15 +139,18 @@ mod tests {
         let mut scans = scans(200, 0);
         let results = run(&mut scans, &search, &fake, LONG).await;
         assert_eq!(places(&results), [(2, 199), (1, 199), (0, 199), (2, 197)]);
-        let mut all = places(&results);
+        let examined = |scans: &[Scan]| scans.iter().map(|scan| scan.examined().records).sum::<i64>();
+        let (mut all, mut searched) = (places(&results), examined(&scans));
         while !scans.iter().all(|scan| scan.cursor.is_done(Direction::Back) && scan.found.is_empty()) {
             let resumed =
                 scans.iter().map(|scan| Scan::new(scan.cursor.at.clone(), scan.resume_at(Direction::Back), 0));
             scans = resumed.collect();
             all.extend(places(&run(&mut scans, &search, &fake, LONG).await));
+            searched += examined(&scans);
         }
         let mut expected: Vec<_> = (0..200).filter(|o| o % 3 != 0).flat_map(|o| [(0, o), (1, o), (2, o)]).collect();
         expected.reverse();
+        assert_eq!(usize::try_from(searched), Ok(expected.len()));
         assert_eq!(all, expected);
     }
 

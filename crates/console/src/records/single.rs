@@ -22,9 +22,11 @@ use crate::schemas::visible_schemas;
 use crate::user::ConsoleUser;
 
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(crate) struct Place {
     pub topic: String,
+    /// If it is given, a recreated topic is an error.
+    pub topic_id: Option<String>,
     pub partition: i32,
     pub offset: i64,
 }
@@ -34,21 +36,26 @@ impl Place {
         let missing = |name: &str| Failure::bad_request(format!("the parameter {name} is missing"));
         let partition = query.number("partition")?.ok_or_else(|| missing("partition"))?;
         let offset = query.number("offset")?.ok_or_else(|| missing("offset"))?;
-        Ok(Place { topic: query.need("topic")?.to_owned(), partition, offset })
+        let topic_id = query.get("topic_id").map(str::to_owned);
+        Ok(Place { topic: query.need("topic")?.to_owned(), topic_id, partition, offset })
     }
 }
 
 pub(crate) async fn record(State(console): State<Shared>, user: ConsoleUser, query: Query) -> HandlerResult {
-    let (record, status) = find(&console, &user, &Place::of(&query)?).await?;
+    let mut place = Place::of(&query)?;
+    let (id, _) = partitions(&console, &place.topic, place.topic_id.as_deref(), None)?;
+    place.topic_id = Some(id);
+    let (record, status) = find(&console, &user, &place).await?;
     let layout = Layout::of(&query)?;
     let decoder = layout.decoder(visible_schemas(&console, &user));
     decoder.prepare(&record).await;
     let mut view = view(&Content::new(&record, &decoder, &layout), status, Detail::SINGLE);
+    view["topicId"] = place.topic_id.into();
     view["epoch"] = record.leader_epoch.into();
     Ok(Json(view))
 }
 
-/// A committed record as lists show it, or `None` if a search for `text` would not find it.
+/// A dead letter as lists show it, or `None` if its job does not have the `text`.
 pub(crate) async fn brief(
     console: &Shared,
     user: &ConsoleUser,
@@ -59,7 +66,7 @@ pub(crate) async fn brief(
     let decoder = layout.decoder(visible_schemas(console, user));
     decoder.prepare(record).await;
     let content = Content::new(record, &decoder, &layout);
-    Ok(Filter::new(None, text).matches(&content).then(|| view(&content, Status::Committed, Detail::LIST)))
+    Ok(Filter::of_jobs(text).matches(&content).then(|| view(&content, Status::Committed, Detail::LIST)))
 }
 
 /// All bytes of a `part`: `key`, `value`, or a header by its position. With `decoded`, all of the
@@ -94,10 +101,12 @@ pub(crate) async fn find(
     user: &ConsoleUser,
     place: &Place,
 ) -> Result<(ConsumerRecord, Status), Failure> {
-    let (at, offset) = (partitions(console, &place.topic, Some(place.partition))?.remove(0), place.offset);
+    let locate = || partitions(console, &place.topic, place.topic_id.as_deref(), Some(place.partition));
+    let (at, offset) = (locate()?.1.remove(0), place.offset);
     let _turn = Turns::take(&console.turns.searches).await?;
     if let Some(found) = read_record(&user.client, &at, offset).await? {
-        return Ok(found);
+        // The topic may have been recreated during the read.
+        return locate().map(|_| found);
     }
     Err(Failure::not_found(format!(
         "there is no record at offset {offset} of {at}: it was deleted or compacted, or it is the marker of a \

@@ -15,11 +15,10 @@ use raftsman_metadata::Operation::{self, Alter, AlterConfigs, Delete, Describe, 
 use raftsman_metadata::Resource;
 use raftsman_types::{Caller, Principal};
 
-use crate::login;
 use crate::login::single_sign_on;
 use crate::{
-    Shared, admin, applications, brokers, cluster, dead_letters, findings, groups, history, integrity, links, page,
-    permissions, produce, protect, queues, records, schemas, topics, unknown_request,
+    Shared, admin, applications, brokers, cluster, dead_letters, findings, groups, history, integrity, links, login,
+    page, permissions, produce, protect, queues, records, schemas, topics, unknown_request,
 };
 
 /// What is checked before a handler of the console runs. Where the console has a login, everything
@@ -83,13 +82,17 @@ fn data_routes() -> Table {
         ("/redrive", post(queues::redrive), Needs::Group(Describe, "name")),
         ("/discard", get(queues::preview_discard), Needs::Group(Describe, "name")),
         ("/discard", post(queues::discard), Needs::Group(Describe, "name")),
+        ("/typed", get(admin::typed::read), Needs::User),
         ("/create-topic", post(admin::topics::create), Needs::NewTopic("name")),
+        ("/topic-change", get(admin::topics::preview_setting), Needs::Topic(AlterConfigs, "name")),
         ("/topic-settings", post(admin::topics::configure), Needs::Topic(AlterConfigs, "name")),
         ("/add-partitions", post(admin::topics::add_partitions), Needs::Topic(Alter, "name")),
+        ("/delete-records", get(admin::topics::preview_trim), Needs::Topic(Delete, "name")),
         ("/delete-records", post(admin::topics::delete_records), Needs::Topic(Delete, "name")),
         ("/delete-topic", post(admin::topics::delete), Needs::Topic(Delete, "name")),
         ("/reset-offsets", get(admin::groups::preview), Needs::Group(Describe, "name")),
         ("/reset-offsets", post(admin::groups::reset), Needs::Group(Read, "name")),
+        ("/delete-group", get(admin::groups::preview_deletion), Needs::Group(Delete, "name")),
         ("/delete-group", post(admin::groups::delete), Needs::Group(Delete, "name")),
         ("/users", get(admin::users::list), Needs::Cluster(Describe)),
         ("/user", post(admin::users::set_password), Needs::Cluster(Alter)),

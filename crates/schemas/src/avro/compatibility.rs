@@ -11,13 +11,15 @@ use raftsman_types::listed;
 use super::fault::{self, MAX_LISTED};
 use super::model::{Enum, Field, Kind, Model, Record, Type, TypeId};
 use crate::format::Incompatibility;
+use crate::readable::logical::Logical;
 
 const MAX_STEPS: usize = 2_000_000;
 const STEPS_PER_PAIR: usize = 5;
 const MAX_PROBLEMS: usize = 100;
 
-pub(super) fn problems(reader: &Model, writer: &Model) -> Vec<Incompatibility> {
-    let mut graph = Graph { reader, writer, pairs: Vec::new(), ids: BTreeMap::new(), steps: 0 };
+/// Avro's rules ignore logical types. With `compares_meaning`, a value that is read as another one is a problem too.
+pub(super) fn problems(reader: &Model, writer: &Model, compares_meaning: bool) -> Vec<Incompatibility> {
+    let mut graph = Graph { reader, writer, compares_meaning, pairs: Vec::new(), ids: BTreeMap::new(), steps: 0 };
     graph.pair(reader.root, writer.root);
     let mut next = 0;
     while next < graph.pairs.len() {
@@ -61,11 +63,14 @@ enum Broken<'a> {
     NoDefault(&'a Field),
     SeveralSources(&'a Field),
     NoBranch,
+    Scale(i32, i32),
+    Time,
 }
 
 struct Graph<'a> {
     reader: &'a Model,
     writer: &'a Model,
+    compares_meaning: bool,
     /// The first is the pair of the roots.
     pairs: Vec<Pair<'a>>,
     ids: BTreeMap<(TypeId, TypeId), PairId>,
@@ -113,6 +118,17 @@ impl<'a> Graph<'a> {
         self.steps += reader.aliases.len();
         if !names_match(reader, writer) {
             self.pairs[id].broken.push(Broken::Name);
+        }
+        match reader.logical.zip(writer.logical).filter(|_| self.compares_meaning) {
+            Some((Logical::Decimal { scale: read, .. }, Logical::Decimal { scale: written, .. }))
+                if read != written =>
+            {
+                self.pairs[id].broken.push(Broken::Scale(read, written));
+            }
+            Some((Logical::Time(read), Logical::Time(written))) if read != written => {
+                self.pairs[id].broken.push(Broken::Time);
+            }
+            _ => {}
         }
         match (&reader.kind, &writer.kind) {
             (Kind::Array(read), Kind::Array(written)) | (Kind::Map(read), Kind::Map(written)) => {
@@ -220,6 +236,7 @@ impl<'a> Graph<'a> {
             },
             Broken::SeveralSources(_) => "AMBIGUOUS_FIELD_ALIAS",
             Broken::NoBranch => "MISSING_UNION_BRANCH",
+            Broken::Scale(..) | Broken::Time => "LOGICAL_TYPE_MISMATCH",
         }
     }
 
@@ -243,6 +260,13 @@ impl<'a> Graph<'a> {
             }
             Broken::SeveralSources(field) => {
                 format!("the reader's field {} matches several fields of the writer; remove an alias", field.name)
+            }
+            Broken::Scale(read, written) => format!(
+                "the reader's decimal has the scale {read} and the writer's has {written}, so it reads other numbers; \
+                 keep the scale"
+            ),
+            Broken::Time => {
+                "the reader's time has another unit or logical type, so it reads other times; keep the type".to_owned()
             }
             Broken::NoBranch if pair.needs.is_empty() => {
                 format!("the reader's union has no branch for the writer's {writer}; add one")

@@ -45,6 +45,10 @@ pub struct AvroSchema {
 }
 
 impl AvroSchema {
+    pub(crate) fn misreadings(&self, writer: &Self) -> Vec<Incompatibility> {
+        compatibility::problems(&self.model, &writer.model, true)
+    }
+
     pub(crate) fn parse_with(checks: Checks, text: &str, imports: &[Import<'_>]) -> Result<Self, InvalidSchema> {
         let model = parse::parse(text, imports, checks != Checks::None).map_err(InvalidSchema)?;
         let canonical = print::print(&model, Style::Java);
@@ -130,7 +134,7 @@ impl Dialect for AvroSchema {
     }
 
     fn problems_reading(&self, writer: &Self) -> Vec<Incompatibility> {
-        compatibility::problems(&self.model, &writer.model)
+        compatibility::problems(&self.model, &writer.model, false)
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), InvalidPayload> {

@@ -1,11 +1,15 @@
 //! Filters such as `after.city = "Oslo" and after.total > 100`.
 
 use std::cmp::Ordering;
+use std::ops::Range;
 use std::sync::OnceLock;
+
+use jiff::Timestamp;
+use jiff::tz::{Offset, TimeZone};
 
 use super::decimal::Decimal;
 use super::json_text::{children, string};
-use super::path::FieldPath;
+use super::path::{FieldPath, Root};
 use super::syntax::Tokens;
 use super::typed_time::{relative_time_ms, unix_time_ns};
 use super::{time, uuid};
@@ -62,8 +66,8 @@ enum Operator {
 struct Literal {
     text: String,
     is_quoted: bool,
-    /// Whether it names a whole day. `kind` then has the day's start.
-    is_day: bool,
+    /// The nanoseconds of the whole day that it names. `kind` then has the day's start.
+    day: Option<Range<i128>>,
     kind: Kind,
 }
 
@@ -97,6 +101,19 @@ impl FieldFilter {
             }
         }
         Err(format!("a filter has at most {MAX_CONDITIONS} conditions"))
+    }
+
+    /// Reads the days and the times without a zone in an IANA time zone, where they are compared with `$timestamp`.
+    pub fn with_timestamps_in(mut self, zone: &str, now_ms: i64) -> Result<Self, String> {
+        let zone = TimeZone::get(zone).map_err(|_| format!("there is no time zone {zone}"))?;
+        let of_timestamps =
+            self.0.iter_mut().flatten().filter(|condition| matches!(condition.path.root, Root::Timestamp));
+        for literal in of_timestamps.filter_map(|condition| condition.literal.as_mut()) {
+            if let Some(moved) = literal.in_zone(&zone, now_ms) {
+                *literal = moved;
+            }
+        }
+        Ok(self)
     }
 
     /// Notes which fields a record has, for [`unseen_fields`](Self::unseen_fields).
@@ -174,32 +191,36 @@ impl Condition {
     }
 
     fn holds(&self, select: Select<'_>) -> bool {
-        let (mut exists, mut has_value, mut fits) = (false, false, false);
+        let (mut exists, mut has_value, mut fits, mut is_unlike) = (false, false, None, false);
         select(&self.path, &mut |json| {
             exists = true;
             has_value |= json != "null";
-            fits = fits || children(json, '[').chain([json]).any(|json| self.fits(json));
+            for json in children(json, '[').chain([json]).filter(|json| *json != "null") {
+                if fits == Some(true) {
+                    break;
+                }
+                let compared = self.fits(json);
+                // The items of an array are compared one by one.
+                if compared.is_none() && !json.starts_with('[') && self.literal.is_some() {
+                    is_unlike = true;
+                    self.unlike.get_or_init(|| format!("{json:.40}"));
+                }
+                fits = fits.max(compared);
+            }
         });
         match (self.operator, &self.literal) {
             (Operator::NotEqual, None) => has_value,
             (_, None) => !has_value,
-            (Operator::NotEqual, _) => exists && !fits,
-            _ => fits,
+            (Operator::NotEqual, _) => fits.map_or(exists && !is_unlike, |is_equal| !is_equal),
+            _ => fits == Some(true),
         }
     }
 
-    /// For `!=`, whether the value is equal.
-    fn fits(&self, json: &str) -> bool {
-        let Some(literal) = self.literal.as_ref().filter(|_| json != "null") else { return false };
-        let Some(fits) = literal.compare(self.operator, json) else {
-            // The items of an array are compared one by one.
-            if !json.starts_with('[') {
-                self.unlike.get_or_init(|| format!("{json:.40}"));
-            }
-            return false;
-        };
+    /// For `!=`, whether the value is equal. `None` if it has another type.
+    fn fits(&self, json: &str) -> Option<bool> {
+        let fits = self.literal.as_ref()?.compare(self.operator, json)?;
         self.was_compared.get_or_init(|| ());
-        fits
+        Some(fits)
     }
 }
 
@@ -225,7 +246,29 @@ impl Literal {
             .or_else(|| unix_time_ns(text.strip_prefix('@')?).map(Kind::Relative));
         let is_day = time::date(text.trim()).is_some()
             || ["today", "yesterday"].iter().any(|word| text.trim().eq_ignore_ascii_case(word));
-        Self { text, is_quoted, is_day, kind: kind.unwrap_or(Kind::Text) }
+        let day = match kind {
+            Some(Kind::Moment(start) | Kind::Relative(start)) if is_day => Some(start..start + time::DAY),
+            _ => None,
+        };
+        Self { text, is_quoted, day, kind: kind.unwrap_or(Kind::Text) }
+    }
+
+    /// `None` if the literal means the same in every zone.
+    fn in_zone(&self, zone: &TimeZone, now_ms: i64) -> Option<Self> {
+        let wall_clock = match self.kind {
+            Kind::Moment(nanos) if time::moment(&self.text)?.1.is_none() => nanos,
+            Kind::Relative(_) if self.day.is_some() => {
+                let offset_ms = 1_000 * i64::from(zone.to_offset(Timestamp::from_millisecond(now_ms).ok()?).seconds());
+                i128::from(relative_time_ms(&self.text, now_ms + offset_ms)?) * 1_000_000
+            }
+            _ => return None,
+        };
+        let instant = |wall_clock| {
+            let civil = Offset::UTC.to_datetime(Timestamp::from_nanosecond(wall_clock).ok()?);
+            zone.to_timestamp(civil).ok().map(Timestamp::as_nanosecond)
+        };
+        let (start, end) = (instant(wall_clock)?, instant(wall_clock + time::DAY)?);
+        Some(Self { day: self.day.as_ref().map(|_| start..end), kind: Kind::Moment(start), ..self.clone() })
     }
 
     /// `None` if the value has another type.
@@ -251,8 +294,7 @@ impl Literal {
     }
 
     fn is_day_of(&self, text: &str) -> bool {
-        let (Kind::Moment(start) | Kind::Relative(start)) = self.kind else { return false };
-        self.is_day && instant(text).is_some_and(|nanos| (start..start + time::DAY).contains(&nanos))
+        self.day.as_ref().is_some_and(|day| instant(text).is_some_and(|nanos| day.contains(&nanos)))
     }
 
     /// Whether the literal is the valid start of a time, such as 2024-05, and is written like this `timestamp`.

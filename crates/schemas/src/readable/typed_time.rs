@@ -45,6 +45,7 @@ pub fn age_ms(text: &str) -> Option<i64> {
             "h" | "hr" | "hrs" | "hour" | "hours" => 3_600e3,
             "d" | "day" | "days" => 86_400e3,
             "w" | "week" | "weeks" => 604_800e3,
+            "y" | "year" | "years" => 365.0 * 86_400e3,
             _ => return None,
         };
         sum += number.parse::<f64>().ok()? * unit_ms;

@@ -287,10 +287,31 @@ fn filters_compare_fields_by_their_meaning() {
         ("'a.b c' = TRUE", "$value['a.b c'] = false"),
         ("before = null and before.id is null", "before IS NOT NULL"),
         ("before != 1", "nothing != 1"),
+        ("after.total != 7 and tags != c", "after.total != abc or after.city != 5 or tags != 5"),
         ("order = 0 or order = 1 and zip = 1", "order = 1 || order = 0 && zip = 1"),
     ] {
         assert!(matches(holds), "{holds}");
         assert!(!matches(fails), "{fails}");
+    }
+}
+
+#[test]
+fn only_the_timestamp_is_compared_in_the_readers_zone() {
+    // In Berlin, this day has 25 hours, and it is 23:30.
+    let time = json("'2023-10-29T22:30:00Z'");
+    let now_ms = 1_698_622_200_000;
+    let matches = |text| {
+        let filter = FieldFilter::parse(text, now_ms).unwrap().with_timestamps_in("Europe/Berlin", now_ms).unwrap();
+        filter.matches(&|path, visit| path.select(&time, visit))
+    };
+    for (holds, fails) in [
+        ("$timestamp = 2023-10-29T23:30", "$timestamp = 2023-10-29T22:30"),
+        ("$timestamp = 2023-10-29T22:30Z", "$timestamp > -1h"),
+        ("$timestamp = 2023-10-29", "$timestamp >= 2023-10-30"),
+        ("$timestamp = yesterday", "$timestamp = today"),
+        ("$value = 2023-10-29T22:30", "$value = yesterday"),
+    ] {
+        assert!(matches(holds) && !matches(fails), "{holds}, {fails}");
     }
 }
 

@@ -1,7 +1,8 @@
+use raftsman_changes::values::Scope;
+
 use super::spec;
 use crate::declarative::parse::parse;
 use crate::declarative::render::render;
-use crate::declarative::values::Scope;
 use crate::declarative::yaml::quoted;
 
 const EXPORTED: &str = r#"topics:

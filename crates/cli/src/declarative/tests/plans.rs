@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_changes::values::Scope;
 use raftsman_client::{ConfigEntry, ConfigSource, ConfigSynonym};
 
 use super::spec;
@@ -8,7 +9,6 @@ use crate::declarative::lockout;
 use crate::declarative::plan::plan;
 use crate::declarative::risk::Flag;
 use crate::declarative::state::{Config, Identity, State, TopicState};
-use crate::declarative::values::Scope;
 
 /// A cluster with an authorizer that has what this file declares.
 fn cluster(text: &str) -> State {
