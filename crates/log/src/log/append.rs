@@ -8,6 +8,7 @@ use smallvec::SmallVec;
 
 use super::Log;
 use super::transactions::aborted_transaction;
+use crate::epoch_cache::EpochCache;
 use crate::error::{AppendError, LogError, StorageError};
 use crate::producer::{Backlog, SequenceCheck, TransactionMarker, encode_snapshot};
 use crate::segment::Segment;
@@ -261,13 +262,19 @@ impl Log {
         let max_timestamp = headers.iter().map(|header| header.max_timestamp).max().unwrap_or(-1);
         let rolled = self.roll_before(bytes.len() as u64, max_timestamp, first_offset, last_offset, now);
         self.take_offline_unless_transient(rolled)?;
-        self.note_new_epochs(&headers)?;
+        let new_epochs = self.write_new_epochs(&headers)?;
         let interval = self.config.index_interval_bytes;
         let deferral = self.deferral();
         let active = self.segments.last_mut().expect("a log always has a segment");
         // Keep only a leader's writes in the page cache, because consumers read from the leader.
         active.caches_writes = !is_replicated;
         let appended = active.append(&self.storage, &bytes, &headers, interval, deferral.as_ref());
+        match new_epochs {
+            Some(epochs) if appended.is_ok() => self.epochs = epochs,
+            // The file now lists epochs of which the log has no batch.
+            Some(_) => self.side_files.on_epochs_changed(),
+            None => {}
+        }
         self.take_offline_unless_transient(appended)?;
 
         for (header, control) in headers.iter().zip(&controls) {
@@ -287,11 +294,11 @@ impl Log {
         })
     }
 
-    /// Records the leader epochs that start with these batches. Call this before writing the batches, so that the epoch
-    /// file covers every batch on disk if the process is killed. If compaction left an offset gap before an epoch's
-    /// first batch, the epoch is recorded at the start of the gap. Otherwise the gap would count as part of the
-    /// previous epoch, and a follower would not truncate its diverged records there.
-    fn note_new_epochs(&mut self, headers: &[BatchHeader]) -> Result<(), StorageError> {
+    /// Writes the epoch file, and returns its epochs if some start with these batches. Call this before writing the
+    /// batches, so that the file covers every batch on disk if the process is killed. If compaction left an offset gap
+    /// before an epoch's first batch, the epoch is recorded at the start of the gap. Otherwise the gap would count as
+    /// part of the previous epoch, and a follower would not truncate its diverged records there.
+    fn write_new_epochs(&mut self, headers: &[BatchHeader]) -> Result<Option<EpochCache>, StorageError> {
         let mut epochs = None;
         let mut expected = self.log_end_offset;
         for header in headers {
@@ -306,10 +313,7 @@ impl Log {
         let written =
             self.side_files.write_epochs(&self.storage, epochs.as_ref().unwrap_or(&self.epochs), epochs.is_some());
         self.take_offline_unless_transient(written)?;
-        if let Some(noted) = epochs {
-            self.epochs = noted;
-        }
-        Ok(())
+        Ok(epochs)
     }
 
     fn note_appended(

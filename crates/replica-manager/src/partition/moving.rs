@@ -10,7 +10,6 @@ use raftsman_log::{AppendError, ColdRead, LogError, ReadError};
 use raftsman_replication::epochs::{LeaderLog, LogComparison, LogEnd, compare, truncation_point};
 use raftsman_types::{MonotonicTime, Offset};
 
-use super::leading::producers_for;
 use super::{Availability, Partition, ReplicaState};
 use crate::partition::core::Directories;
 use crate::settings::TopicSettings;
@@ -136,16 +135,12 @@ impl Partition {
         let log = &state.log;
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         let logs = compare(copy, LeaderLog { start, end, epoch_end: log.known_end_offset_for(copy.last_epoch) });
-        let producers = match logs {
-            LogComparison::OutOfRange => producers_for(log, raftsman_types::ErrorCode::OffsetOutOfRange, start),
-            _ => Bytes::new(),
-        };
         Ok(CopyComparison {
             logs,
             version: state.version(),
             may_be_compacted: log.may_be_compacted(),
             log_start_offset: start,
-            producers,
+            producers: log.producers_below(start),
         })
     }
 

@@ -9,10 +9,13 @@ use std::sync::atomic::Ordering;
 use raftsman_log::fs::FileSystem;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_metadata::ConfigResource;
-use raftsman_types::{BrokerId, DirectoryId, Offset, TopicIdPartition, TopicPartition, Uuid};
+use raftsman_records::{BatchBuilder, Compression};
+use raftsman_types::{
+    BrokerId, DirectoryId, LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition, Uuid,
+};
 
 use self::broker::{Broker, MAX_STEPS, create_topic};
-use super::cluster::{AT, idempotent_batch};
+use super::cluster::{AT, idempotent_batch, now_ms};
 use crate::{Acks, AppendOrigin, Clock, MoveReplicaError, ReplicaRole};
 
 #[test]
@@ -206,6 +209,40 @@ fn what_was_deleted_stays_deleted_and_producers_are_known() {
     assert_eq!(start(&broker), 6);
     let again = broker.replicas.manager().append(AT, repeated, Acks::All, AppendOrigin::Client).unwrap();
     assert!(again.duplicate, "its first copy is deleted, but the producer is known");
+}
+
+#[test]
+fn a_copy_that_starts_again_still_knows_the_producers_of_deleted_batches() {
+    let mut broker = Broker::start();
+    broker.change(|image| {
+        let settings = [("cleanup.policy".into(), "compact,delete".into())].into_iter().collect();
+        image.configs.insert(ConfigResource::topic("orders"), Arc::new(settings));
+    });
+    let keyed = |producer| {
+        let mut builder = BatchBuilder::new(Compression::None).producer(ProducerId(producer), ProducerEpoch(0), 0);
+        builder.append(now_ms(), Some(b"key"), Some(b"value"), &[]);
+        builder.build(0, LeaderEpoch::NONE)
+    };
+    let append = |broker: &Broker, producer| {
+        broker.replicas.manager().append(AT, keyed(producer), Acks::All, AppendOrigin::Client)
+    };
+    for producer in [7, 8] {
+        append(&broker, producer).unwrap();
+        broker.settle();
+    }
+    broker.replicas.manager().delete_records(AT, 1).unwrap();
+    broker.move_to("/b").unwrap();
+    while broker.replicas.manager().describe_directories()[1].replicas.first().is_none_or(|copy| copy.offset_lag > 0) {
+        broker.replicas.step_move();
+    }
+    // After a restart, the copy of a compacted log counts as outdated.
+    broker.restart(false);
+    for _ in 0..MAX_STEPS {
+        broker.replicas.step_move();
+        broker.settle();
+    }
+    assert_eq!((broker.place(), broker.copies()), (PathBuf::from("/b"), 0));
+    assert!(append(&broker, 7).unwrap().duplicate);
 }
 
 /// If a replica's log is truncated during a move, its future replica must be truncated to match.

@@ -1,6 +1,9 @@
 //! Which batches a follower accepts and which it rejects.
 
+use std::io::ErrorKind;
+
 use bytes::{Bytes, BytesMut};
+use raftsman_log::sim::{Fault, FaultPlan, FaultTarget};
 use raftsman_log::{AppendError, LogConfig};
 use raftsman_types::Offset;
 
@@ -20,6 +23,22 @@ fn batches_must_continue_the_log() {
     let two = Bytes::from([stored_batch(1, 3, 0), stored_batch(2, 4, 1)].concat());
     let info = rig.log.append_as_follower(two.clone(), NOW).expect("copied");
     assert_eq!((info.first_offset, info.last_offset, info.bytes), (3, 5, two));
+}
+
+#[test]
+fn batches_of_several_epochs_are_accepted_again_after_a_full_disk() {
+    let batches = Bytes::from([stored_batch(1, 1, 1), stored_batch(1, 2, 2)].concat());
+    for skip in 0.. {
+        let mut rig = Rig::new(LogConfig::default());
+        rig.log.append_as_follower(stored_batch(1, 0, 0), NOW).expect("copied");
+        rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::Error(ErrorKind::StorageFull) });
+        if rig.log.append_as_follower(batches.clone(), NOW).is_ok() {
+            return assert!(skip > 1);
+        }
+        rig.fs.disarm();
+        rig.log.append_as_follower(batches.clone(), NOW).unwrap_or_else(|error| panic!("{skip} changes: {error}"));
+        assert_eq!(rig.log.log_end_offset(), 3);
+    }
 }
 
 #[test]
