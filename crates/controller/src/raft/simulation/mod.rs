@@ -15,6 +15,7 @@ use raftsman_env::random::random;
 use raftsman_env::time::sleep;
 use raftsman_metadata::MetadataEntry;
 use raftsman_net::overload::slowdown;
+use raftsman_rpc::raft::Fitness;
 use raftsman_sim_env::{assert_replays, choose, for_each_seed, millis, run, temporary_directory};
 use tracing::Level;
 use tracing::instrument::WithSubscriber;
@@ -165,6 +166,9 @@ fn starved_controllers_keep_their_leader() {
         let (term, leader) = cluster.leader().unwrap();
         let starving = Vec::from_iter(cluster.ids().into_iter().map(|id| cluster.starve(id)));
         sleep(millis(3000..4000)).await;
+        // Timers that fall due just before a pause ends are hardly late, so a node can take longer to notice.
+        let have_noticed = || cluster.running.values().all(|it| it.election.fitness() != Fitness::Healthy);
+        cluster.expect("overloaded controllers", Duration::from_secs(10), have_noticed).await;
         starving.iter().for_each(|task| task.abort());
         for _ in 0..15 {
             // The brokers' heartbeats are late too.

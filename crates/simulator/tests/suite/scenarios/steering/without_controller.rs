@@ -19,6 +19,7 @@ use crate::workloads::{LibraryConnection, Progress};
 
 /// The time after which a broker that has lost its controller sends clients away.
 const REDIRECTS_AFTER: Duration = Duration::from_secs(4);
+const SESSION_TIMEOUT: Duration = Duration::from_secs(1);
 const OLD: Duration = Duration::from_millis(1100);
 
 /// Whether the broker responds to a Metadata request on a connection of this age, and then closes the connection.
@@ -173,13 +174,15 @@ async fn leader_with_one_follower() {
             sleep(millis(50..100)).await;
         }
     };
-    timeout(Duration::from_secs(10), elected).await.expect("the third replica is elected");
+    // A newly active controller probes the brokers, and can fence one before its session has expired.
+    let (elected, ()) = tokio::join!(timeout(Duration::from_secs(10), elected), sleep(SESSION_TIMEOUT));
+    elected.expect("the third replica is elected");
     let outcome = old.produce((TOPIC, 0), 1, None).await;
     assert_eq!(outcome, Some(ErrorCode::NotLeaderOrFollower), "the partition has two leaders");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_leader_with_one_follower_stops_before_it_is_replaced() {
+fn a_leader_with_one_follower_stops_when_its_session_expires() {
     for_each_seed(0..1, leader_with_one_follower);
 }
