@@ -317,7 +317,8 @@ groups:
       - alert: RaftsmanConsumerLagUnknown
         expr: >-
           sum by (job, cluster, namespace, raftsman_cluster, consumergroup, topic) (raftsman_consumergroup_uncommitted_records unless kafka_consumergroup_lag)
-          and on (job, cluster, namespace, raftsman_cluster, consumergroup) raftsman_consumergroup_idle_seconds >= 600
+          and on (job, cluster, namespace, raftsman_cluster, consumergroup)
+            (raftsman_consumergroup_idle_seconds >= 600 or resets(raftsman_consumergroup_idle_seconds[10m]) >= 3)
         for: 5m
         labels: {severity: info}
         annotations:

@@ -75,8 +75,8 @@ struct Failing {
     subjects: Streaks<Subject, String>,
     logged_causes: Streaks<String>,
     limiter: LogLimiter,
-    /// Whether the last log line was about a failure.
-    awaits_recovery: bool,
+    /// The subject of the last log line, if that was about a failure.
+    awaits_recovery: Option<Subject>,
 }
 
 impl Failures {
@@ -97,6 +97,22 @@ impl Failures {
         if let Some(line) = self.end(now, operation, subject) {
             tracing::info!("{line}");
         }
+    }
+
+    /// Logs the end of the failures that have not recurred, if no success was reported. Call it regularly.
+    pub fn log_ended(&self, now: MonotonicTime) {
+        self.ended(now).iter().for_each(|line| tracing::info!("{line}"));
+    }
+
+    fn ended(&self, now: MonotonicTime) -> Vec<String> {
+        let line = |failing: &mut Failing| {
+            let is_over = |_: &mut Subject| {
+                failing.subjects.current(now).next().is_none() && failing.logged_causes.current(now).next().is_none()
+            };
+            let subject = failing.awaits_recovery.take_if(is_over)?;
+            Some(format!("no longer fails to {}, or no longer tries", failing.operation.on(&subject)))
+        };
+        self.0.lock().values_mut().filter_map(line).collect()
     }
 
     /// One condition for each operation that keeps failing for some subjects that are still relevant.
@@ -128,7 +144,7 @@ impl Failures {
             subjects: Streaks::new(if operation.kind.is_some() { usize::MAX } else { MAX_TRACKED }),
             logged_causes: Streaks::new(MAX_TRACKED),
             limiter: LogLimiter::new(MAX_LINES_PER_MINUTE, Duration::from_mins(1)),
-            awaits_recovery: false,
+            awaits_recovery: None,
         });
         let streak = failing.subjects.record_attempt(attempt, operation.recurrence, subject.clone(), cause.clone());
         if operation.is_quiet && !streak.is_some_and(|streak| streak.is_lasting) {
@@ -137,7 +153,7 @@ impl Failures {
         let is_new = failing.logged_causes.get(now, &cause).is_none();
         if is_new {
             failing.limiter.admit(now)?;
-            failing.awaits_recovery = true;
+            failing.awaits_recovery = Some(subject.clone());
         }
         let line = is_new.then(|| format!("cannot {}: {cause}", operation.on(&subject)));
         failing.logged_causes.record(now, CAUSES, cause, ());
@@ -149,7 +165,7 @@ impl Failures {
         let mut all = self.0.lock();
         let failing = all.get_mut(operation.action)?;
         let Streak { since, count, .. } = failing.subjects.end(subject)?;
-        let is_over = failing.subjects.current(now).next().is_none() && std::mem::take(&mut failing.awaits_recovery);
+        let is_over = failing.subjects.current(now).next().is_none() && failing.awaits_recovery.take().is_some();
         is_over.then(|| {
             let time = span(i64::try_from(now.since(since).as_millis()).unwrap_or(i64::MAX));
             let attempts = format!("{count} failed attempt{} in {time}", plural(count as usize));
@@ -220,6 +236,14 @@ mod tests {
         assert_eq!(shown(620), [""; 0], "the retries have ended");
         let lines = Vec::from_iter((1..4).filter_map(|it| failures.end(at(600), &COPY, &partition(it))));
         assert_eq!(lines, ["no longer fails to copy orders-3, after 600 failed attempts in 10 min"]);
+    }
+
+    #[test]
+    fn failures_that_do_not_recur_have_one_last_line() {
+        let failures = Failures::default();
+        failures.record(at(0)..at(0), &COPY, partition(0), "why".into());
+        let lines = Vec::from_iter((0..200).flat_map(|now| failures.ended(at(now))));
+        assert_eq!(lines, ["no longer fails to copy orders-0, or no longer tries"]);
     }
 
     #[test]

@@ -61,6 +61,11 @@ impl NodeConditions {
         self.0.failures.succeeded(MonotonicTime::from_start(uptime()), operation, subject);
     }
 
+    /// See [`Failures::log_ended`].
+    pub fn log_ended_failures(&self) {
+        self.0.failures.log_ended(MonotonicTime::from_start(uptime()));
+    }
+
     /// Raises a condition until [`clear`](Self::clear). Raising it again for the same subject replaces its message.
     pub fn raise(&self, subject: &str, condition: Condition) {
         self.store(subject, condition, Duration::ZERO, None);

@@ -22,7 +22,7 @@ pub enum Reading {
     Unknown,
     /// A member has started at the first record.
     FromStart,
-    /// A member has received new records for longer than it could hang, so it keeps its position elsewhere.
+    /// A member has kept reading for longer than it could hang, so it keeps its position elsewhere.
     Sustained,
 }
 

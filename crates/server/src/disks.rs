@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_broker::{BrokerHandle, MIN_HUNG_TIME};
-use raftsman_conditions::table::{DISK_HUNG, METADATA_DELETED, METADATA_DISK_FULL, SNAPSHOTS_FAILING};
+use raftsman_conditions::table::{
+    DISK_HUNG, METADATA_DELETED, METADATA_DISK_FULL, METADATA_UNWRITTEN, SNAPSHOTS_FAILING,
+};
 use raftsman_conditions::{Condition, NodeConditions};
 use raftsman_config::ServerConfig;
 use raftsman_controller::{ControllerHandle, ControllerMetrics, Restoration};
@@ -66,6 +68,7 @@ pub(crate) async fn watch(
     loop {
         sleep(TICK).await;
         awake.lock().tick(Instant::now());
+        conditions.log_ended_failures();
     }
 }
 
@@ -90,12 +93,13 @@ impl MetadataDisk {
 
     fn check_deletion(&self) -> Option<Condition> {
         let deleted = format!("the metadata in {} of node {} was deleted", self.path.display(), self.node);
-        let message = match self.controller.last_restoration()? {
-            Restoration::Failing(why) => format!("{deleted}, and cannot be written again. Do not stop the node: {why}"),
-            Restoration::Done(at) if at.elapsed() < DELETION_SHOWN => format!("{deleted}, and has been written again"),
-            Restoration::Done(_) => return None,
-        };
-        Some(Condition::new(&METADATA_DELETED, message))
+        match self.controller.last_restoration()? {
+            Restoration::Failing(why) => {
+                Some(Condition::new(&METADATA_UNWRITTEN, format!("{deleted}, and cannot be written again: {why}")))
+            }
+            Restoration::Done(at) => (at.elapsed() < DELETION_SHOWN)
+                .then(|| Condition::new(&METADATA_DELETED, format!("{deleted}, and has been written again"))),
+        }
     }
 
     fn check_space(&self) -> Option<Condition> {

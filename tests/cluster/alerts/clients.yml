@@ -194,6 +194,18 @@ tests:
           - exp_labels: {severity: info, namespace: a, consumergroup: crashed, topic: orders}
             exp_annotations: {summary: "Stopped group crashed may have up to 500 unread records in partitions of orders without a committed offset", runbook: raftsman docs RaftsmanConsumerLagUnknown}
 
+  - name: an application crashes again and again before its first commit
+    interval: 1m
+    input_series:
+      - {series: 'raftsman_consumergroup_uncommitted_records{namespace="a", instance="kafka-0", consumergroup="crashing", topic="orders", partition="1"}', values: 500x15}
+      - {series: 'raftsman_consumergroup_idle_seconds{namespace="a", instance="kafka-0", consumergroup="crashing"}', values: 4 0 3 1 4 0 2 0 4 1 3 0 4 0 2 1}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: RaftsmanConsumerLagUnknown
+        exp_alerts:
+          - exp_labels: {severity: info, namespace: a, consumergroup: crashing, topic: orders}
+            exp_annotations: {summary: "Stopped group crashing may have up to 500 unread records in partitions of orders without a committed offset", runbook: raftsman docs RaftsmanConsumerLagUnknown}
+
   - name: an application that has been down for more than a day is still a warning
     interval: 4m
     input_series:

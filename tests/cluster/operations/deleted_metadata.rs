@@ -3,6 +3,7 @@
 use std::fs;
 
 use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, wait_until};
+use rustix::process::Signal;
 
 use super::{wait_for_health, wait_for_output};
 
@@ -57,4 +58,20 @@ fn an_emptied_controller_among_three_stops_and_rejoins() {
     assert!(controller.output().contains("has been emptied or replaced"));
     controller.restart();
     wait_for_health(cluster.node(1), true, &[]);
+}
+
+#[test]
+fn health_fails_while_the_metadata_cannot_be_written_again() {
+    let mut cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    cluster.tools().create_topic("orders", 1, 1);
+    let metadata = cluster.node(1).data().join(METADATA);
+    cluster.node(1).signal(Signal::STOP);
+    fs::remove_dir_all(&metadata).unwrap();
+    fs::write(&metadata, "").unwrap();
+    cluster.node(1).signal(Signal::CONT);
+    wait_for_health(cluster.node(1), false, &["cannot be written again", "Do not stop the node"]);
+    fs::remove_file(&metadata).unwrap();
+    wait_for_health(cluster.node(1), true, &["has been written again"]);
+    cluster.node(1).restart();
+    wait_for_output(&cluster, "kafka-topics", &["--list"], "orders");
 }

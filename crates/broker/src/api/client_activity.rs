@@ -8,6 +8,7 @@ use raftsman_protocol::{AnyMessage, ApiKey};
 use raftsman_types::{ErrorCode, MonotonicTime, Principal, TopicId};
 
 use super::Context;
+use crate::clients::reading::FetchPosition;
 use crate::clients::{Failure, Identity, Subject, Work, is_routine};
 
 impl<S> Context<S> {
@@ -87,10 +88,10 @@ impl<S> Context<S> {
 }
 
 impl Context {
-    /// Counts the bytes that were sent of each partition, and whether they begin at the start of its log.
-    pub(super) fn note_reads(&self, partitions: impl Iterator<Item = (TopicId, usize, bool)>) {
+    /// Counts the bytes that were sent of each partition, and where they begin.
+    pub(super) fn note_reads(&self, partitions: impl Iterator<Item = (TopicId, usize, Option<FetchPosition>)>) {
         let (now, mut activity) = (self.state.clients.now(), self.connection.activity.0.lock());
-        partitions.for_each(|(topic, bytes, is_at_start)| activity.on_fetch(topic, bytes, is_at_start, now));
+        partitions.for_each(|(topic, bytes, at)| activity.on_fetch(topic, bytes, at, now));
     }
 
     /// Records a rejected write in the connection's activity, and logs it. Authorization errors are skipped, because

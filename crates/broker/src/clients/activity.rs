@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use raftsman_metadata::ResourceType;
 use raftsman_protocol::ApiKey;
@@ -10,6 +9,7 @@ use raftsman_types::{ErrorCode, MonotonicTime, TopicId, truncated};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::meter::Meter;
+use super::reading::{FetchPosition, ReadProgress};
 use super::{Identity, RETENTION};
 use crate::steering::Software;
 
@@ -59,12 +59,7 @@ pub(crate) struct TopicUse {
     pub direction: Direction,
     pub bytes: Meter,
     pub last_used: MonotonicTime,
-    /// Whether a partition's first record has been read. In a sum, by every connection.
-    pub is_from_start: bool,
-    /// When records were first read, or last read from the start of a partition.
-    reading_since: Option<MonotonicTime>,
-    /// From `reading_since` to the last records.
-    pub reading_time: Duration,
+    pub reading: ReadProgress,
 }
 
 #[derive(Debug, Clone)]
@@ -158,12 +153,11 @@ impl Activity {
         self.count_records(id, direction, bytes, now);
     }
 
-    /// Counts the response for one partition.
-    pub(crate) fn on_fetch(&mut self, id: TopicId, bytes: usize, is_at_start: bool, now: MonotonicTime) {
-        let Some(topic) = self.count_records(id, Direction::Read, bytes, now).filter(|_| bytes > 0) else { return };
-        topic.is_from_start |= is_at_start;
-        let since = topic.reading_since.filter(|_| !is_at_start).unwrap_or(now);
-        (topic.reading_since, topic.reading_time) = (Some(since), now.since(since));
+    /// Counts the response for one partition. A share fetch has no position.
+    pub(crate) fn on_fetch(&mut self, id: TopicId, bytes: usize, at: Option<FetchPosition>, now: MonotonicTime) {
+        if let Some((topic, at)) = self.count_records(id, Direction::Read, bytes, now).zip(at) {
+            topic.reading.on_fetch(at, bytes > 0, now);
+        }
     }
 
     fn count_records(
@@ -176,15 +170,7 @@ impl Activity {
         let mut meter = Meter::default();
         meter.count(bytes as u64, now);
         if direction == Direction::Write { &mut self.written } else { &mut self.read }.add(meter);
-        let new = TopicUse {
-            id,
-            direction,
-            bytes: meter,
-            last_used: now,
-            is_from_start: false,
-            reading_since: None,
-            reading_time: Duration::ZERO,
-        };
+        let new = TopicUse { id, direction, bytes: meter, last_used: now, reading: ReadProgress::default() };
         self.add_topic(new)
     }
 
@@ -226,8 +212,7 @@ impl Activity {
         self.has_untracked_topics |= other.has_untracked_topics;
         for topic in &other.topics {
             if let Some(sum) = self.add_topic(*topic) {
-                sum.is_from_start &= topic.is_from_start;
-                sum.reading_time = sum.reading_time.max(topic.reading_time);
+                sum.reading.add(&topic.reading);
             }
         }
         other.groups.iter().for_each(|group| self.on_group(group));

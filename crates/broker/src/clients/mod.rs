@@ -5,6 +5,7 @@
 
 mod activity;
 mod meter;
+pub(crate) mod reading;
 mod rejection_log;
 mod symptoms;
 #[cfg(test)]
@@ -16,17 +17,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+pub use activity::{Activity, Failure, Subject};
+pub(crate) use activity::{Direction, MAX_NAME_BYTES, is_routine};
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
 use raftsman_types::{Caller, MonotonicTime, Principal, truncated};
-use tokio::sync::Semaphore;
-
-pub use activity::{Activity, Failure, Subject};
-pub(crate) use activity::{Direction, MAX_NAME_BYTES, is_routine};
 use rejection_log::RejectionLog;
 use symptoms::Symptoms;
 pub use symptoms::Working;
 pub(crate) use symptoms::{Symptom, Work};
+use tokio::sync::Semaphore;
 
 use crate::peers::without_incarnation;
 
@@ -34,7 +34,7 @@ use crate::peers::without_incarnation;
 pub(crate) const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// The memory for the activity of closed connections.
 const MAX_CLOSED_BYTES: usize = 2 << 20;
-/// How many connections may track more than a few topics, with 2 KiB each.
+/// How many connections may track more than a few topics, with 7 KiB each.
 const MAX_WIDE_CONNECTIONS: usize = 512;
 /// A connection is idle if it has sent nothing but lookups for this long.
 const IDLE_AFTER: Duration = Duration::from_secs(10);

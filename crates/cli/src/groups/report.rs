@@ -128,7 +128,7 @@ impl Survey {
         let why = match group.described.members.is_empty() {
             true => Some("no offset is committed, and the group has no members"),
             false => {
-                group.has_never_committed().then_some("the group has committed nothing, so its progress is unknown")
+                group.has_never_committed().then_some("the group has committed nothing, so its progress is unknown (a client.id of its own would reveal more)")
             }
         };
         if let Some(why) = why.filter(|_| self.check.check_stalls) {

@@ -4,6 +4,12 @@ use super::{BROKER_DOWN, DEMOTED, OFFLINE, QUORUM_LOST, REQUESTS_FAILING, UNDER_
 use crate::Line::{Advice, Each, Joined, Labelled};
 
 kinds! {
+    METADATA_UNWRITTEN = Critical "metadata-unwritten" "A controller cannot write its deleted metadata again" {
+        line: Each("Metadata deleted"),
+        remedy: "Do not stop the node, which may have the only copy. Remove the named cause, and the controller retries",
+        page: "disk-failures#deleted-metadata",
+        causes: &[&DISK_HUNG],
+    }
     DISK_HUNG = Critical "disk-hung" "A disk does not respond" {
         line: Each("Disk hung"),
         remedy: "Check the disk, its mount and the kernel's log. The node recovers automatically when the disk responds",

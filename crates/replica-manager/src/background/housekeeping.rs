@@ -66,6 +66,7 @@ impl Housekeeping {
         check_isolated_leaders(inner);
         self.report_lost_contact(core);
         core.incidents.log_due(core.now());
+        core.failures.log_ended(core.now());
         for directory in work.failed {
             for partition in inner.replicas_and_copies() {
                 if Arc::ptr_eq(partition.directory(), &directory) {

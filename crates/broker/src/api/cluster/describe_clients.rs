@@ -60,8 +60,8 @@ fn describe(
             is_write: used.direction == Direction::Write,
             rate: used.bytes.per_second(now).ceil() as i64,
             idle_ms: age_ms(used.last_used, now),
-            is_from_start: used.is_from_start,
-            reading_ms: used.reading_time.as_millis().try_into().unwrap_or(i64::MAX),
+            is_from_start: used.reading.is_from_start,
+            reading_ms: used.reading.time.as_millis().try_into().unwrap_or(i64::MAX),
         })
     });
     let groups = activity.groups.iter().filter(|group| ctx.permits(Operation::Describe, Resource::Group(group)));

@@ -125,7 +125,7 @@ async fn fetch(
             }
         }
     }
-    let sent = results.iter().filter_map(|(at, result)| Some((at.topic_id, result.as_ref().ok()?.bytes(), false)));
+    let sent = results.iter().filter_map(|(at, result)| Some((at.topic_id, result.as_ref().ok()?.bytes(), None)));
     ctx.note_reads(sent);
     let acknowledged = if let Some(stored) = stored { stored } else { await_stored(&applied).await };
     Ok(build_response(ctx, &settings, results, &acknowledged))

@@ -21,6 +21,7 @@ use crate::api::faults::{RequestFaults, Target};
 use crate::api::fetch_sessions::{Fetch, Partitions};
 use crate::api::metadata_lag::await_metadata;
 use crate::api::{CloseReason, Context, HandlerResponse};
+use crate::clients::reading::FetchPosition;
 use crate::faults::RequestKind;
 
 #[cfg(test)]
@@ -72,7 +73,10 @@ pub async fn handle(
     }
     ctx.note_reads(responses.iter().filter_map(|(number, response)| {
         let (fetched, wanted) = (response.result.as_ref().ok()?, fetch.session.partitions.get(*number)?);
-        Some((response.at?.topic_id, fetched.bytes(), wanted.partition.fetch_offset <= fetched.log_start_offset))
+        let (at, offset) = (response.at?, wanted.partition.fetch_offset);
+        let position =
+            FetchPosition { partition: at.partition, offset, is_at_start: offset <= fetched.log_start_offset };
+        Some((at.topic_id, fetched.bytes(), Some(position)))
     }));
     await_metadata(ctx, responses.values().filter_map(|response| response.result.as_ref().err().copied())).await;
     Ok(HandlerResponse { memory: Some(memory), ..response::build_response(ctx, fetch, responses, params).into() })
