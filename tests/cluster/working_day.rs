@@ -88,7 +88,7 @@ fn records_and_offsets_are_removed_only_as_shown() {
             ("raftsman topics trim prices --before 2 --dry-run", 0, "would delete up to 2 records"),
             ("raftsman topics trim prices --before -1M", 2, "months or minutes"),
             ("raftsman topics trim prices --before 2999-01-01", 2, "in the future"),
-            ("raftsman topics create wide -p 2; raftsman topics trim wide --before 0", 1, "needs --partition"),
+            ("raftsman topics create wide -p 2; raftsman topics trim wide --before 0", 1, "add --partition"),
             ("raftsman topics trim prices --before 99", 1, "Nothing was deleted"),
             ("raftsman topics trim prices --before -3 --json", 0, r#""new_start_offset":2"#),
             ("raftsman topics trim prices --before 1", 0, "nothing to delete"),
@@ -98,8 +98,8 @@ fn records_and_offsets_are_removed_only_as_shown() {
             ("raftsman topics trim __consumer_offsets --before end", 1, "not trimmed"),
             ("raftsman topics alter prices --delete-config retension.ms", 1, "did you mean retention.ms?"),
             ("raftsman topics alter prices -c retention.ms=1ms", 0, "Up to 3 records of prices are older"),
-            ("raftsman topics alter prices -c retention.bytes=1", 0, "exceed the new retention.bytes"),
-            ("raftsman topics create kept -c cleanup.policy=compact -c retention.bytes=1", 0, ""),
+            ("raftsman topics alter prices -c retention.bytes=1B", 0, "exceed the new retention.bytes"),
+            ("raftsman topics create kept -c cleanup.policy=compact -c retention.bytes=1B", 0, ""),
             (
                 "echo a | raftsman produce kept -k a; raftsman topics alter kept --delete-config cleanup.policy",
                 0,
@@ -214,7 +214,8 @@ fn a_terminal_gets_more_than_a_script() {
     let python = installed_clients().join("venv/bin/python");
     let spawn = format!("{} -c 'import pty, sys; pty.spawn(sys.argv[1:])' \"$0\"", python.display());
     let prepare = "raftsman queues create jobs; raftsman groups reset g --to start -t orders
-        raftsman groups reset jobs.redrive.journal --to start -t dlq.jobs; echo a | raftsman produce orders
+        raftsman kafka-consumer-groups --reset-offsets --group jobs.redrive.journal --to-earliest --topic dlq.jobs --execute
+        echo a | raftsman produce orders
         echo [ > bad.json";
     check(&cluster, &[(prepare, 0, "")]);
     let both =

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use raftsman_client::ProducerRecord;
+use raftsman_client::{ProducerRecord, TransactionOptions, TransactionalProducer};
 use raftsman_testkit::{ClusterOptions, Need, ProcessCluster, require};
 use rustix::process::Signal;
 use serde_json::json;
@@ -47,6 +47,7 @@ fn exported_text_stays_text_in_a_spreadsheet() {
         "2024-05-01T12:00:00",
         "5 May 2024 3 PM",
         "order-17",
+        "Monday, May 6, 2024",
         "Oslo",
     ];
     let note = |text: &&'static str| ProducerRecord {
@@ -142,6 +143,29 @@ fn a_record_is_that_of_the_current_topic_and_disappears_when_it_is_deleted() {
     // The console's reads have failed, and it has moved records.
     show(browser, "/clients", &["raftsman-console"]);
     assert_eq!(text(browser, "tr[data-key*=raftsman-console] td:last-child"), "");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn an_open_transaction_is_named_wherever_the_list_starts() {
+    let mut cluster = writable_node();
+    let (side, mut browser) = open_console(&mut cluster);
+    side.run("topics create orders -p 1");
+    let opened = cluster.tools().ask(async |client| {
+        let options = TransactionOptions { transactional_id: "open".to_owned(), ..TransactionOptions::default() };
+        let mut producer = TransactionalProducer::start(client.clone(), options).await?;
+        let mut transaction = producer.begin().await?;
+        transaction.send(record("orders", None, b"pending")).await?.await?;
+        std::mem::forget(transaction);
+        Ok(())
+    });
+    opened.expect("the transaction is open");
+    write(&side, ["plain".to_owned()]);
+    for place in ["/topics/orders?start=oldest", "/topics/orders?text=plain"] {
+        show(&mut browser, "/topics", &["Internal"]);
+        show(&mut browser, place, &["An open transaction holds newer records back", "Refresh"]);
+        assert_eq!(browser.evaluate("document.querySelector('.empty')"), json!(null));
+    }
 }
 
 #[test]

@@ -72,6 +72,7 @@ fn a_reset_covers_every_partition_and_follows_the_group() {
     let old = json!({ "offsets": [{ "topic": "orders", "partition": 1, "current": 40, "offset": 30 }] });
     assert_eq!(post(browser, "reset-offsets", json!({ "name": "slow" }), old), 409);
     browser.wait_until(r"/70\s+60/.test(document.querySelector('.preview').innerText)");
+    browser.wait_for("this is a new preview");
     browser.click("Commit these offsets");
     done(browser, "were reset");
     assert_eq!(committed(&cluster), [60]);
@@ -80,7 +81,7 @@ fn a_reset_covers_every_partition_and_follows_the_group() {
     submit(browser, &[("Move to", "offset"), ("Offset", "101")], "Preview");
     browser.wait_for("beyond every partition");
     submit(browser, &[("Move to", "time"), ("Time", "2100-01-01T00:00:00")], "Preview");
-    browser.wait_for("first offset in 2 partitions");
+    browser.wait_for("skip up to 240. It gets its first offset in 2 partitions");
     browser.click("Commit these offsets");
     done(browser, "were reset");
     assert_eq!(committed(&cluster), [100, 100, 100]);
@@ -94,6 +95,8 @@ fn a_dialog_names_what_it_deletes_and_spares_a_recreated_topic() {
     let browser = &mut browser;
     fill_orders(&side);
     commit(&cluster, 40);
+    side.run("topics create others");
+    side.run("groups reset unrelated --to start -t others");
     show(browser, "/topics/orders/settings", &[]);
     browser.click("Change retention.ms");
     submit(browser, &[("Value", "3")], "Save");
@@ -112,7 +115,11 @@ fn a_dialog_names_what_it_deletes_and_spares_a_recreated_topic() {
 
     browser.click("Delete records");
     browser.wait_for("This deletes up to 300 records in 3 partitions");
-    browser.click("Cancel");
+    browser.fill("Type the topic’s name to confirm", "orders");
+    produce(&side, [record("orders", None, b"later")]);
+    browser.evaluate("new Promise(resolve => setTimeout(resolve, 3000))");
+    browser.click("Delete permanently");
+    done(browser, "about 1 record");
     browser.click("Delete the topic");
     browser.wait_for("1 group loses its offsets for it: slow");
     assert_has(&text(browser, "dialog"), &["raftsman topics undelete orders"]);

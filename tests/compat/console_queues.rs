@@ -207,10 +207,13 @@ fn a_browser_keeps_a_selection_and_the_groups_of_a_queue() {
     wait_for_rows(browser, 20);
     wait_for_numbers(&side, json!({ "dead_letters": 33 }));
 
-    for group in ["jobs.redrive", "jobs.redrive.journal"] {
+    show(browser, "/topics/dlq.jobs", &[]);
+    browser.click("Delete the topic");
+    browser.wait_for("It holds the failed jobs of the queue jobs");
+    for group in ["jobs", "jobs.redrive", "jobs.redrive.journal"] {
         show(browser, &format!("/groups/{group}"), &[]);
         browser.click("Delete the group");
-        browser.wait_for("must stay as long as the queue");
+        browser.wait_for("raftsman queues delete");
         assert_eq!(browser.evaluate("document.querySelector('dialog .primary').ariaDisabled"), "true");
         assert_eq!(post(browser, "delete-group", json!({ "name": group }), json!({})), 409);
     }

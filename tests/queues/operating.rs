@@ -15,7 +15,7 @@ fn health_warns_before_jobs_are_removed_and_remembers_them_after_a_restart() {
     submit(&side, vec![job(-4 * 86_400_000); 50]);
     wait_for_numbers(&side, json!({ "ready": 50, "removed": 0 }));
     side.wait_for_output("health", "raftsman topics alter jobs -c retention.ms=-1");
-    side.run("queues alter jobs -c retention.ms=-1 -c retention.bytes=500");
+    side.run("queues alter jobs -c retention.ms=-1 -c retention.bytes=500B");
     side.wait_for_output("health", "raftsman topics alter jobs -c retention.bytes=-1");
     side.delete_records("jobs", 50);
     side.wait_for_output("health", "removed up to 50 unfinished jobs");
@@ -88,6 +88,7 @@ fn an_applied_queue_is_complete_without_a_worker() {
     assert!(!side.run("groups list").contains("orders"));
     submit(&side, [job(0)]);
     wait_for_numbers(&side, json!({ "ready": 1 }));
-    side.run("groups delete jobs");
+    assert_has(&side.try_run("groups delete jobs").unwrap_err(), &["they would run again"]);
+    side.run("kafka-share-groups --delete --group jobs");
     assert_has(&side.run("queues list"), &["jobs jobs 0 1 0 dlq.jobs"]);
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::any_group::{Group, Kind};
-use raftsman_client::{Adjustment, Client, Offsets, ResetTo};
+use raftsman_client::{Adjustment, Client, OffsetAt, Offsets, ResetTo};
 use raftsman_types::{TopicId, TopicPartition, listed};
 
 use crate::position::{Resolved, resolve};
@@ -29,6 +29,8 @@ pub struct Move {
 pub struct Reset {
     pub moves: BTreeMap<TopicPartition, Move>,
     pub topic_ids: BTreeMap<String, TopicId>,
+    /// At most this many records precede the new offsets of the partitions that had none.
+    pub passed_over: i64,
     /// Sentences to show with the moves.
     pub notes: Vec<String>,
 }
@@ -47,7 +49,7 @@ impl Reset {
         group: Option<&Group>,
         now_ms: i64,
     ) -> Result<Reset, ChangeError> {
-        groups::check_reset(client, request.group).await?;
+        let of_queue = groups::check_reset(client, request.group).await?;
         let current = offsets_of(group);
         let (mut reset, mut partitions) = (Reset::default(), Vec::new());
         for name in topic_names(request, group, &current)? {
@@ -64,7 +66,11 @@ impl Reset {
         }
         let Resolved { offsets, note, beyond_end } = resolve(client, partitions, request.to, &current, now_ms).await?;
         beyond_end.map_or(Ok(()), Err)?;
-        reset.notes.extend(note);
+        reset.notes.extend(of_queue.into_iter().chain(note));
+        let without_offset = Vec::from_iter(offsets.keys().filter(|at| !current.contains_key(at)).cloned());
+        for (at, (start, _)) in client.plan_at(without_offset, OffsetAt::Earliest).await? {
+            reset.passed_over += offsets.get(&at).map_or(0, |(offset, _)| (offset - start).max(0));
+        }
         for (at, (offset, adjustment)) in offsets {
             let current = current.get(&at).copied();
             reset.moves.insert(at, Move { current, offset, adjustment });

@@ -31,7 +31,7 @@ pub async fn check_not_recreated(client: &Client, name: &str, id: TopicId, outco
     if find(client, name).await?.id == id {
         return Ok(());
     }
-    Err(ChangeError::Outdated(format!("{name} was recreated meanwhile, so {outcome}")))
+    Err(ChangeError::Outdated(format!("the topic {name} was recreated meanwhile, so {outcome}")))
 }
 
 /// The partitions with these numbers, or all partitions if there is no number.

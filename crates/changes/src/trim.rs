@@ -61,7 +61,7 @@ pub async fn check_topic(client: &Client, name: &str) -> Result<(), ChangeError>
         format!("the cluster keeps its own state in {name}, so it is not trimmed")
     } else if cleanup_policy(client, name).await.is_some_and(|policy| !policy.contains("delete")) {
         // If the policy is not readable, the brokers decide.
-        format!("{name} is compacted, and can be trimmed only if its cleanup.policy includes delete")
+        format!("the topic {name} is compacted, and can be trimmed only if its cleanup.policy includes delete")
     } else {
         return Ok(());
     };

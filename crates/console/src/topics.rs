@@ -6,8 +6,10 @@ use raftsman_changes::topics::is_internal;
 use raftsman_client::{ByPartition, ConfigEntry, ConfigSource, ListedOffset, OffsetAt};
 use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
-use raftsman_metadata::{ConfigResource, MetadataImage, Operation, RemoteLog, RemoteLogUse, Resource, TopicImage};
-use raftsman_settings::{ConfigKey, TopicConfig, node};
+use raftsman_metadata::{
+    ConfigResource, ConfigResourceType, MetadataImage, Operation, RemoteLog, RemoteLogUse, Resource, TopicImage,
+};
+use raftsman_settings::{ConfigKey, TopicConfig, group, node};
 use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 use serde_json::{Value, json};
 
@@ -125,8 +127,20 @@ pub(crate) async fn topic(State(console): State<Shared>, user: ConsoleUser, quer
     let mut view = summary(&image, topic, &disks);
     view["id"] = topic.id.to_string().into();
     view["recoveryMs"] = node::DELETED_TOPIC_RETENTION_MS.value_in(&console.static_settings).into();
+    view["queues"] = queues_of(&image, &user, &topic.name).into();
     view["partitionList"] = partitions.collect();
     Ok(Json(view))
+}
+
+/// The queues that are named after the topic, or keep their dead letters in it.
+fn queues_of(image: &MetadataImage, user: &ConsoleUser, topic: &str) -> Vec<String> {
+    let uses_topic = |queue: &String| {
+        image
+            .group_setting(queue, group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME)
+            .is_some_and(|it| it == topic || queue == topic)
+    };
+    let groups = image.configs_of(ConfigResourceType::Group).map(|(name, _)| name.to_string());
+    groups.filter(uses_topic).filter(|queue| user.may_describe(Resource::Group(queue))).collect()
 }
 
 /// # Errors
@@ -146,7 +160,7 @@ pub(super) fn find_same<'a>(
     if shown.is_some_and(|id| id != topic.id.to_string()) {
         return Err(Failure::new(
             StatusCode::CONFLICT,
-            format!("{name} was recreated meanwhile, so this is out of date"),
+            format!("the topic {name} was recreated meanwhile, so this is out of date"),
         ));
     }
     Ok(topic)

@@ -63,6 +63,7 @@ pub(crate) async fn preview(State(console): State<Shared>, user: ConsoleUser, qu
     Ok(Json(json!({
         "offsets": rows.collect::<Value>(),
         "topicIds": Value::from_iter(reset.topic_ids.iter().map(|(topic, id)| (topic.as_str(), id.to_string()))),
+        "passedOver": reset.passed_over,
         "notes": reset.notes,
         "obstacle": group.iter().try_for_each(check_inactive).err().map(|why| why.to_string()),
     })))
@@ -101,7 +102,9 @@ pub(crate) async fn reset(State(console): State<Shared>, user: ConsoleUser, quer
     for NewOffset { topic: name, partition, current, offset } in offsets {
         let topic = topics::find_same(&image, &name, topic_ids.get(&name).map(String::as_str))?;
         if topic.partition(partition).is_none() {
-            return Err(Failure::not_found(format!("{name} has no partition {partition}, so nothing was reset")));
+            return Err(Failure::not_found(format!(
+                "the topic {name} has no partition {partition}, so nothing was reset"
+            )));
         }
         let at = TopicPartition { topic: topic.name.clone(), partition };
         reset.moves.insert(at, Move { current, offset, adjustment: None });

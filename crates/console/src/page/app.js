@@ -3,7 +3,7 @@
 import { acls } from './acls.js';
 import { clients } from './clients.js';
 import { cluster, broker } from './cluster.js';
-import { h, showDialog, update } from './dom.js';
+import { h, showDialog, toast, update } from './dom.js';
 import { duration, time, times } from './format.js';
 import { groups, group } from './groups.js';
 import { openJump } from './jump.js';
@@ -289,6 +289,7 @@ loginDemanded.then(demand => {
   current?.stop.abort();
   removeEventListener('hashchange', open);
   removeEventListener('keydown', onKey);
+  if (live.cluster && !document.querySelector('.toast')) toast('Your session has ended.');
   live.lostAt = null;
   notice();
   showLogin(main, demand);

@@ -9,11 +9,13 @@ const DROPPED = String.raw`["\0-\x08\x0e- \x7f-\x84\x86-\xa0\xad\u1680\u180e\u20
 const FORMULA = new RegExp(String.raw`^(?=[\t\r])|(?<=^|${BREAK})(?=${DROPPED}*[=+\-@＝＋－＠])`, 'g');
 
 // What some locale reads as a number, an amount, a date, a time or a truth value: digits with at most two words.
-const CONVERTED = /^\s*(true|false)\s*$|^(?=.*\p{N})(\s*(jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])\p{L}*)?\P{L}+(\p{L}{1,9}(\P{L}+|$)){0,2}$/iu;
+const CONVERTED = /^\s*(true|false)\s*$|^(?=.*\p{N})(\s*(mon|tue|wed|thu|fri|sat|sun)\p{L}*,?)?(\s*(jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])\p{L}*)?\P{L}+(\p{L}{1,9}(\P{L}+|$)){0,2}$/iu;
 // Excel allows 255 characters in a formula's string. Without quotes and breaks, nothing can end the string early.
 const LITERAL = /^[^";=\p{Cc}\u2028\u2029]{1,255}$/u;
 // Spreadsheets round to this many digits.
 const EXACT_DIGITS = 15;
+// A number with more digits is no floating-point number, so each of them counts.
+const DOUBLE_DIGITS = 17;
 
 /** @param {string} text */
 const quoted = text => `"${text.replaceAll('"', '""')}"`;
@@ -23,12 +25,16 @@ const quoted = text => `"${text.replaceAll('"', '""')}"`;
  * keeps other text from being read as a formula.
  * @param {string} text
  */
-export const textCell = text => quoted(LITERAL.test(text) && CONVERTED.test(text) ? `="${text}"` : text.replace(FORMULA, "'"));
+export function textCell(text) {
+  if (LITERAL.test(text) && CONVERTED.test(text)) return quoted(`="${text}"`);
+  return quoted(/^\s*[\d.]+\s*$/.test(text) ? `'${text}` : text.replace(FORMULA, "'"));
+}
 
 /** @param {string} json */
 export function jsonCell(json) {
   if (json === 'null') return '';
   if (json.startsWith('"')) return textCell(JSON.parse(json));
-  const isLongInteger = /^-?\d+$/.test(json) && json.replace('-', '').length > EXACT_DIGITS;
-  return (isNumber(json) && !isLongInteger) || json === 'true' || json === 'false' ? json : textCell(json);
+  const [, whole = '', fraction = ''] = json.match(/^-?0*(\d*)(?:\.(\d*?)0*)?$/) ?? [];
+  const isTooLong = whole.length > EXACT_DIGITS || (whole + fraction).replace(/^0+/, '').length > DOUBLE_DIGITS;
+  return (isNumber(json) && !isTooLong) || json === 'true' || json === 'false' ? json : textCell(json);
 }

@@ -1,7 +1,7 @@
 // Dialogs that change something, and their fields.
 
 import { h, showDialog, toast, update } from './dom.js';
-import { live } from './live.js';
+import { live, onChange } from './live.js';
 import { sentence, withCode } from './pieces.js';
 import { pause } from './server.js';
 
@@ -15,6 +15,7 @@ import { pause } from './server.js';
  * @typedef {object} Preview
  * @property {(values: Values) => object | null} [of] The parameters. There is no preview while they are null.
  * @property {(parameters: object, signal: AbortSignal) => Promise<Result>} load
+ * @property {(values: Values) => boolean} [isHeld] Whether the user has begun to confirm the result, which then stays.
  * @property {Result} [first] The result for the initial values, if it is known.
  */
 
@@ -61,6 +62,7 @@ class Previewer {
   result = null;
   problem = '';
   asked = '';
+  isHeld = false;
   stop = new AbortController();
 
   /**
@@ -74,6 +76,7 @@ class Previewer {
 
   /** @param {Values} values */
   follow(values) {
+    this.isHeld = this.preview?.isHeld?.(values) ?? false;
     const parameters = this.preview?.of ? this.preview.of(values) : {};
     if (JSON.stringify(parameters) === this.asked) return;
     const isFirst = this.asked === '';
@@ -92,7 +95,7 @@ class Previewer {
       const started = performance.now();
       const [result, problem] = await this.preview.load(parameters, signal).then(it => [it, ''], error => [null, messageOf(error)]);
       if (signal.aborted) return;
-      [this.result, this.problem] = [/** @type {Result | null} */ (result), String(problem)];
+      if (!this.isHeld || !this.result || problem) [this.result, this.problem] = [/** @type {Result | null} */ (result), String(problem)];
       this.changed();
       await pause(Math.max(REFRESH_MS, 2 * (performance.now() - started)), signal);
     }
@@ -108,11 +111,12 @@ export function openForm(page, { title, about, verb, isDangerous, initial, previ
   const values = { ...initial };
   let [problem, isBusy] = ['', false];
   const previewer = new Previewer(preview, () => isBusy || draw());
-  const canSubmit = () => !isBusy && isReady?.(values, previewer.result) !== false;
+  const trouble = () => problem || (live.lostAt ? 'This node is not responding, so this dialog may be out of date.' : previewer.problem);
+  const canSubmit = () => !isBusy && !live.lostAt && isReady?.(values, previewer.result) !== false;
   const draw = () => update(form,
     h('h2', {}, title, about && [' ', h('span.mono', {}, about)]),
     h('div.fields', {}, fields(values, previewer.result)),
-    h('p.stale', { role: 'alert', hidden: !(problem || previewer.problem) }, withCode(problem || previewer.problem)),
+    h('p.stale', { role: 'alert', hidden: !trouble() }, withCode(trouble())),
     h('footer', {}, h('button', { type: 'button', onclick: () => dialog.close() }, isBusy ? 'Close' : 'Cancel'),
       // A disabled button would lose the focus.
       h('button.primary', { class: isDangerous && 'danger', 'aria-disabled': String(!canSubmit()) },
@@ -154,7 +158,9 @@ export function openForm(page, { title, about, verb, isDangerous, initial, previ
   previewer.follow(values);
   draw();
   const dialog = showDialog(title, form);
-  dialog.addEventListener('close', () => previewer.stop.abort());
+  const closed = new AbortController();
+  onChange(() => isBusy || draw(), closed.signal);
+  dialog.addEventListener('close', () => [closed, previewer.stop].forEach(it => it.abort()));
   page.signal.addEventListener('abort', () => dialog.close());
   return dialog;
 }

@@ -10,7 +10,7 @@ import { ask } from './server.js';
  * @typedef {import('./loading.js').Page} Page
  * @typedef {{ name: string, partitions: { topic: string }[] }} Group
  * @typedef {{ topic: string, partition: number, current: number | null, offset: number, note: string | null }} Move
- * @typedef {{ offsets: Move[], notes: string[], obstacle: string | null }} Plan
+ * @typedef {{ offsets: Move[], passedOver: number, notes: string[], obstacle: string | null }} Plan
  * @typedef {{ offsets: Record<string, number>, hasHiddenTopics: boolean }} Deletion
  */
 
@@ -64,6 +64,9 @@ function effect(move) {
 const total = ({ offsets }, sign) => offsets.reduce((sum, move) => sum + Math.max(0, sign * distance(move)), 0);
 
 /** @param {Plan} plan */
+const basis = ({ offsets }) => offsets.map(({ topic, partition, current }) => `${topic}-${partition} ${current}`).join();
+
+/** @param {Plan} plan */
 function planView(plan) {
   const starting = plan.offsets.filter(({ current }) => current === null).length;
   /** @param {Move} move */
@@ -73,7 +76,7 @@ function planView(plan) {
     h('td.num', { 'data-label': 'new' }, number(move.offset)),
     h('td', {}, effect(move), move.note && h('div.soft', {}, move.note)));
   return [
-    h('p', {}, `The group will read about ${plural(total(plan, -1), 'record')} again and skip ${number(total(plan, 1))}. `,
+    h('p', {}, `The group will read about ${plural(total(plan, -1), 'record')} again and skip ${plan.passedOver > 0 ? 'up to ' : ''}${number(total(plan, 1) + plan.passedOver)}. `,
       starting > 0 && `It gets its first offset in ${plural(starting, 'partition')}. `, plan.notes.map(note => `${note} `), 'Nothing has changed yet.'),
     h('div.preview', { tabindex: 0 }, table([['th.grow', 'Partition'], ['th.num', 'Now'], ['th.num', 'New'], ['th', 'Effect']], plan.offsets.map(row))),
     plan.obstacle && warning(sentence(plan.obstacle)),
@@ -81,20 +84,24 @@ function planView(plan) {
 }
 
 /** @type {(page: Page, wanted: { name: string }, first: Plan, onDone: () => void) => void} */
-const confirmReset = (page, wanted, first, onDone) => openForm(page, {
-  title: 'Preview for',
-  about: wanted.name,
-  verb: 'Commit these offsets',
-  isDangerous: total(first, 1) > 0,
-  preview: { first, load: (_, signal) => ask('reset-offsets', wanted, { signal }) },
-  fields: (_, plan) => plan && planView(plan),
-  isReady: (_, plan) => plan !== null && !plan.obstacle,
-  async submit(_, plan) {
-    await ask('reset-offsets', { name: wanted.name }, { body: plan ?? undefined });
-    onDone();
-    return 'The offsets were reset';
-  },
-});
+function confirmReset(page, wanted, first, onDone) {
+  const dialog = openForm(page, {
+    title: 'Preview for',
+    about: wanted.name,
+    verb: 'Commit these offsets',
+    isDangerous: total(first, 1) + first.passedOver > 0,
+    preview: { first, load: (_, signal) => ask('reset-offsets', wanted, { signal }) },
+    fields: (_, plan) => plan && [basis(plan) !== basis(first) && warning('The group has committed other offsets meanwhile, so this is a new preview.'), planView(plan)],
+    isReady: (_, plan) => plan !== null && !plan.obstacle,
+    async submit(_, plan) {
+      await ask('reset-offsets', { name: wanted.name }, { body: plan ?? undefined });
+      // In this order, the focus returns to the page's button.
+      dialog.close();
+      onDone();
+      return 'The offsets were reset';
+    },
+  });
+}
 
 /** @param {Deletion} deletion */
 function deletionText({ offsets, hasHiddenTopics }) {

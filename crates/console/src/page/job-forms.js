@@ -39,8 +39,9 @@ function selectionsOf(jobs) {
   return selections;
 }
 
-/** @type {(jobs: Job[] | undefined, changed: number) => string} */
-const handledBefore = (jobs, changed) => jobs && changed < jobs.length ? ` ${number(jobs.length - changed)} had been redriven or discarded before.` : '';
+/** @type {(count: number, changed: number, jobs?: Job[]) => string} */
+const handledBefore = (count, changed, jobs) => changed < count
+  ? ` ${number(count - changed)} had been redriven or discarded before${jobs ? '' : ', or belong to other queues'}.` : '';
 
 /**
  * Opens a dialog for the jobs that have failed so far. It leaves out those that fail while it is open.
@@ -84,7 +85,7 @@ function confirmRedrive(page, { queue: name, dead_letter_topic_id: topicId }, co
       }
       page.go({ ...page.parameters, record: '' });
       page.onHandled?.(jobs);
-      return status + (left.length > 0 ? '' : handledBefore(jobs, redriven + skipped));
+      return status + (left.length > 0 ? '' : handledBefore(count, redriven + skipped, jobs));
     },
   });
 }
@@ -121,7 +122,7 @@ function confirmDiscard(page, { queue: name, dead_letter_topic: topic, dead_lett
       }
       page.go({ ...page.parameters, record: '' });
       page.onHandled?.(jobs);
-      return `${plural(discarded, 'job')} discarded.${left.length > 0 ? '' : handledBefore(jobs, discarded)}`;
+      return `${plural(discarded, 'job')} discarded.${left.length > 0 ? '' : handledBefore(count, discarded, jobs)}`;
     },
   });
 }

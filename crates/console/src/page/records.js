@@ -113,7 +113,8 @@ function fieldBar(page, current, choose) {
     h('button', { type: 'button', disabled: !search, onclick: () => openExport(page, current()) }, 'Export'));
 }
 
-const quietButton = (text, onclick) => h('button.quiet', { type: 'button', onclick, 'data-key': text === 'Continue' ? 'Stop' : text }, text);
+// Buttons that replace each other have one key, so that the focus stays.
+const quietButton = (text, onclick, key = 'next') => h('button.quiet', { type: 'button', onclick, 'data-key': key }, text);
 
 const clock = ms => time(ms, { withDate: false, seconds: true });
 
@@ -121,25 +122,26 @@ function liveStatus(search) {
   const state = !search.isRunning ? ['Stopped at ', clock(search.asOf)] : search.failure ? ['No response since ', clock(search.asOf)]
     : [search.behindSince === null ? 'Waiting for new records' : 'Catching up', h('span.pulse', { 'aria-hidden': 'true' })];
   return [h('span', {}, state), search.isRunning ? quietButton('Stop', () => search.stop()) : quietButton('Continue', () => search.more()),
-    search.skipped > 0 && h('span', {}, `Skipped up to ${plural(search.skipped, 'record')} to keep up.`),
+    search.skipped > 0 && h('span', {}, `Left out up to ${plural(search.skipped, 'record')} to keep up, or because they were deleted.`),
     search.listed.matches > KEPT_LIVE && h('span', {}, `Only the newest ${KEPT_LIVE} are listed.`)];
 }
 
 function searchStatus(search, again) {
   const { isFiltered, isRunning, records, progress: { cursor, isDone, searched, matches, bytes: size } } = search;
+  const canCount = isFiltered && !isDone;
   const found = `${plural(matches, 'record')} found in ${plural(searched, 'record')}, ${bytes(size)}`;
   if (isRunning) return isFiltered ? [h('span', {}, searched ? `Searching: ${found}` : 'Searching'), quietButton('Stop', () => search.stop())] : !records.length && 'Loading';
   return [
     isFiltered && cursor && h('span', {}, found, !isDone && ' so far'),
-    !search.isDone && !search.failure && !records.length && quietButton('Search further', () => search.more()),
-    isFiltered && !isDone && quietButton('Count all', () => search.count()),
-    h('span', {}, 'As of ', clock(search.asOf)), quietButton('Refresh', again),
+    !search.isDone && !search.failure && !records.length && quietButton('Search further', () => search.more(), canCount ? 'further' : 'next'),
+    canCount && quietButton('Count all', () => search.count()),
+    h('span', {}, 'As of ', clock(search.asOf)), quietButton('Refresh', again, canCount || (!search.isDone && !records.length) ? 'refresh' : 'next'),
   ];
 }
 
 // What the search has done so far, and what can be done about it.
 function status(search, again, choose) {
-  const { start, zone: filterZone, filter } = search.parameters;
+  const { zone: filterZone, filter } = search.parameters;
   return [
     h('p.status', { role: 'status', 'data-key': 'status' }, search.isLive ? liveStatus(search) : searchStatus(search, again)),
     search.deleted > 0 && !search.isLive && h('p.stale', {}, `${plural(search.deleted, 'listed record has', 'listed records have')} been deleted since.`),
@@ -152,14 +154,14 @@ function status(search, again, choose) {
     search.schemaFailure && h('p.stale', {}, sentence(search.schemaFailure),
       ' Records that need them are shown and searched as bytes. ',
       h('button.quiet', { type: 'button', onclick: again }, 'Try again')),
-    search.isHeldBack && start !== 'oldest' && h('p.stale', {}, 'An open transaction holds newer records back. ',
+    search.isHeldBack && h('p.stale', {}, 'An open transaction holds newer records back. ',
       h('button.quiet', { type: 'button', onclick: () => choose({ isolation: 'uncommitted' }) }, 'Show them too')),
   ];
 }
 
 function list(page, search, choose, selection) {
   const { records, isRunning, isDone, isLive, isFiltered } = search;
-  if (!records.length) return isRunning || search.failure || search.failures.length || search.deleted ? null : nothing(search);
+  if (!records.length) return isRunning || search.failure || search.failures.length || search.deleted || search.isHeldBack ? null : nothing(search);
   // The date is left out while it is today's.
   const isToday = record => new Date(record.time).toDateString() === new Date().toDateString();
   const withDate = !records.every(isToday);
@@ -185,8 +187,8 @@ function list(page, search, choose, selection) {
       h('div.columnheads', { class: withDate ? 'dated' : '', 'aria-hidden': 'true' }, h('span', {}, `Time, ${times.inUtc ? 'UTC' : zone()}`), h('span', {}, 'Partition:offset'), h('span', {}, 'Key'),
         h('span.value', {}, columns.length ? search.columns.map((name, index) => h('span.cell', { ...columns[index], title: name }, name)) : 'Value')),
       h('ol.rows', { class: withDate ? 'dated' : '' }, records.map(row))),
-    !isLive && (isRunning ? h('p.soft', {}, 'Loading more') : isDone ? !isFiltered && !search.failures.length && h('p.soft', {}, records.length === 1 ? 'That is the only record.' : `That is all: ${number(records.length)} records.`)
-      : h('p', {}, h('button', { type: 'button', onclick: () => search.more() }, 'Show more'))),
+    !isLive && (isDone ? !isFiltered && !search.failures.length && !search.isHeldBack && h('p.soft', {}, records.length === 1 ? 'That is the only record.' : `That is all: ${number(records.length)} records.`)
+      : h('p', { 'data-key': 'more' }, h('button', { type: 'button', 'aria-disabled': String(isRunning), onclick: () => search.more() }, isRunning ? 'Loading more' : 'Show more'))),
   ];
 }
 

@@ -1,5 +1,7 @@
 // Requests to this node. Addresses are relative, so that the console can stand behind a proxy in a folder.
 
+import { toast } from './dom.js';
+
 export class Failure extends Error {
   constructor(message, status) {
     super(message);
@@ -42,6 +44,7 @@ export async function ask(name, parameters = {}, { signal, body, asBlob } = {}) 
   });
   if (response.status === 401 && !LOGIN_REQUESTS.includes(name)) {
     demandLogin(answer);
+    if (body) toast('Your session has ended, so the change was not made.');
     // The page is loaded again after the login, so nothing has to go on.
     return new Promise(() => {});
   }

@@ -9,11 +9,11 @@ import { ask } from './server.js';
 /**
  * @typedef {import('./loading.js').Page} Page
  * @typedef {import('./form.js').Values} Values
- * @typedef {{ name: string, id: string, partitions: number, bytes: number | null, recoveryMs: number | null }} Topic
+ * @typedef {{ name: string, id: string, partitions: number, bytes: number | null, recoveryMs: number | null, queues: string[] }} Topic
  * @typedef {{ name: string, value: string | null, about: string | null, isOwn: boolean }} Setting
  * @typedef {{ value: string | null, losses: string[] }} SettingPreview
  * @typedef {{ records: number, cuts: Record<string, number>, note: string | null }} Trim
- * @typedef {{ groups: { name: string }[], found: number, isIncomplete: boolean }} Readers
+ * @typedef {{ groups: { name: string }[], isIncomplete: boolean }} Readers
  */
 
 const DEFAULT = 'The cluster’s default';
@@ -66,10 +66,11 @@ export const createTopic = page => openForm(page, {
 });
 
 /**
- * The name of the box that accepts the losses. A tick does not carry over to another value.
+ * The name of the box that accepts the losses. A tick carries over to other counts, but not to another value or another
+ * kind of loss.
  * @param {SettingPreview} preview
  */
-const acceptance = ({ value }) => `accepts ${value}`;
+const acceptance = ({ value, losses }) => `accepts ${value} ${losses.join().replace(/[\d.]+ \w+/g, '')}`;
 
 /** @type {(page: Page, topic: Topic, setting: Setting) => void} */
 export const changeSetting = (page, topic, setting) => openForm(page, {
@@ -114,6 +115,10 @@ export const addPartitions = (page, { name, id, partitions }) => openForm(page, 
 /** @param {Values} values */
 const confirmation = values => input(values, 'confirmed', 'Type the topic’s name to confirm');
 
+/** @param {Topic} topic */
+const queueWarning = ({ name, queues }) => queues.length > 0 && warning(queues.map(queue =>
+  `It holds the ${queue === name ? 'jobs' : 'failed jobs'} of the queue ${queue}, including those that are still waiting. `));
+
 /** @param {Trim} trim */
 function trimText({ records, cuts, note }) {
   const partitions = Object.entries(cuts);
@@ -130,6 +135,7 @@ export const deleteRecords = (page, topic) => openForm(page, {
   isDangerous: true,
   preview: {
     of: ({ partition = '', before = '' }) => ({ partition, before }),
+    isHeld: ({ confirmed }) => Boolean(confirmed),
     load: (parameters, signal) => ask('delete-records', { ...identity(topic), ...parameters }, { signal }),
   },
   fields: (values, /** @type {Trim | null} */ trim) => [
@@ -137,6 +143,7 @@ export const deleteRecords = (page, topic) => openForm(page, {
       input(values, 'partition', 'Partition', { ...wholeNumber(0, topic.partitions - 1), placeholder: 'All' }),
       input(values, 'before', 'Before offset', { ...wholeNumber(0, Number.MAX_SAFE_INTEGER), placeholder: 'The end' })),
     warning(trim ? trimText(trim) : 'The number of records is not known yet.'),
+    queueWarning(topic),
     confirmation(values),
   ],
   isReady: ({ confirmed }, trim) => confirmed?.trim() === topic.name && Boolean(trim?.records),
@@ -148,7 +155,8 @@ export const deleteRecords = (page, topic) => openForm(page, {
 });
 
 /** @param {Readers} readers */
-function readersText({ groups, found, isIncomplete }) {
+function readersText({ groups, isIncomplete }) {
+  const found = groups.length;
   const names = groups.slice(0, NAMED_GROUPS).map(({ name }) => name);
   const known = found === 0 ? 'No group is known to read it.'
     : `${plural(found, 'group loses its', 'groups lose their')} offsets for it: ${names.join(', ')}${found > names.length ? ' and more' : ''}.`;
@@ -166,6 +174,7 @@ export const deleteTopic = (page, topic) => openForm(page, {
   fields: (values, /** @type {Readers | null} */ readers) => [
     warning(`Its records${topic.bytes ? ` (${bytes(topic.bytes)})` : ''} and its settings are deleted. `,
       readers ? readersText(readers) : 'Its groups are not known yet.'),
+    queueWarning(topic),
     h('p.soft', {}, topic.recoveryMs ? [h('code', {}, `raftsman topics undelete ${topic.name}`),
       ` can recover it within deleted.topic.retention.ms, which is ${duration(topic.recoveryMs)} on this node.`] : 'This cannot be undone.'),
     confirmation(values),

@@ -225,7 +225,13 @@ async fn scans(client: &Client, partitions: Vec<TopicPartition>, start: &Start) 
                 positions.get(&at.partition).copied().unwrap_or(if *direction == Direction::Back { end } else { first })
             }
         };
-        scan_between(at, position, (first, end), start.direction())
+        let mut scan = scan_between(at, position, (first, end), start.direction());
+        if let Start::Cursor(Direction::Forward, positions) = start {
+            // These records were deleted before their turn.
+            scan.skipped =
+                positions.get(&scan.cursor.at.partition).map_or(0, |from| first.saturating_sub(*from).max(0));
+        }
+        scan
     };
     partitions.into_iter().map(scan).collect()
 }
@@ -292,7 +298,7 @@ async fn tail(
         let decoder = search.layout.decoder(schemas);
         let found = search::run(&mut scans, search, client, &decoder, PART).await;
         let has_failed = decoder.failure().is_some() || scans.iter().any(|scan| scan.failure.is_some());
-        let is_behind = scans.iter().any(|scan| !scan.cursor.is_done(Direction::Forward));
+        let is_behind = scans.iter().any(|scan| scan.skipped > 0 || !scan.cursor.is_done(Direction::Forward));
         if !found.is_empty() || Instant::now() >= deadline || has_failed || is_behind {
             return respond(found, &scans, search, &decoder);
         }
@@ -307,8 +313,9 @@ fn skip_ahead(scans: &mut [Scan], kept: usize) {
     let behind = scans.iter().filter(|scan| scan.cursor.remaining() > 0).count();
     let share = i64::try_from(kept / behind.max(1)).unwrap_or(1).max(1);
     for scan in scans {
-        scan.skipped = (scan.cursor.remaining() - share).max(0);
-        scan.cursor.position += scan.skipped;
+        let skipped = (scan.cursor.remaining() - share).max(0);
+        scan.cursor.position += skipped;
+        scan.skipped += skipped;
     }
 }
 
