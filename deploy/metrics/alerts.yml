@@ -3,7 +3,7 @@
 #
 # Nodes belong to one cluster if they agree in the cluster ID that they report, and in the optional scrape label
 # raftsman_cluster. Alerts that need a view of the whole cluster decide by these two labels. A node whose ID is unknown
-# (it is new, or runs release 0.3.0) may belong to any cluster with its raftsman_cluster.
+# (it is new or starting) may belong to any cluster with its raftsman_cluster.
 #
 # Every alert keeps the scrape labels job, cluster, namespace and raftsman_cluster, so that it can be routed by them.
 groups:
@@ -240,10 +240,9 @@ groups:
         annotations:
           summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has expired or expires within a day"
           runbook: raftsman docs RaftsmanCertificateExpiryImminent
-      - alert: RaftsmanBrokerDemoted  # release 0.3.0 reports only the second metric
+      - alert: RaftsmanBrokerDemoted
         expr: >-
           label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, cause) (raftsman_broker_demoted{cause!="maintenance"}), "resource", "$1", "cause", "(disk|cpu)") > 0
-          or label_replace(max by (job, cluster, namespace, raftsman_cluster, broker, resource) (raftsman_broker_demotion_delay_seconds), "cause", "$1", "resource", "(.*)") > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use raftsman_testkit::{ClusterOptions, Need, RELEASE_WITHOUT_JOURNAL, RELEASES, released_binary};
+use raftsman_testkit::{ClusterOptions, Need, RELEASES, released_binary};
 
 /// The nodes that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -151,7 +151,6 @@ pub const FAULTS: &[(&str, Fault)] = &[
     ("clock-controller-back", Fault::Clock(-HOUR, Target::Controller)),
     ("rolling-restart", Fault::RollingRestart),
     ("upgrade", Fault::Upgrade(LATEST_RELEASE)),
-    ("upgrade-without-journal", Fault::Upgrade(RELEASE_WITHOUT_JOURNAL)),
     ("upgrade-and-rollback", Fault::Rollback(LATEST_RELEASE)),
     ("slow-disk", Fault::Disk(Disk::Slow, Target::Leader)),
     ("stalled-flush", Fault::Disk(Disk::StalledFlush, Target::Leader)),

@@ -130,12 +130,6 @@ fn an_upgrade_from_the_released_version_under_librdkafka() {
 
 #[test]
 #[ignore = "long: compiles a release from the history"]
-fn an_upgrade_from_the_release_without_a_journal_under_a_group() {
-    one("upgrade-without-journal", "group", 1);
-}
-
-#[test]
-#[ignore = "long: compiles a release from the history"]
 fn an_upgrade_and_a_rollback_with_either_version_as_the_active_controller() {
     one("upgrade-and-rollback", "group", 1);
 }

@@ -3,9 +3,7 @@
 use std::process::Command;
 
 use raftsman_client::{ProducerRecord, TransactionOptions, TransactionalProducer};
-use raftsman_testkit::{
-    ClusterOptions, Need, ProcessCluster, WAIT_TIMEOUT, http, raftsman_binary, require, wait_until,
-};
+use raftsman_testkit::{ClusterOptions, ProcessCluster, WAIT_TIMEOUT, http, raftsman_binary, wait_until};
 use raftsman_types::TopicPartition;
 use serde_json::{Value, json};
 
@@ -193,26 +191,4 @@ fn a_reassignment_to_a_broker_that_has_died_is_cancelled_with_its_throttles() {
     reassign(&["--cancel"]).expect("a dead target is no failure");
     cluster.node(3).start();
     wait_until("the throttle to be gone", WAIT_TIMEOUT, || is_throttled() == Some(false));
-}
-
-#[test]
-#[ignore = "needs network namespaces"]
-fn health_checks_both_the_local_cluster_and_that_of_the_environment() {
-    require(&[Need::Namespaces]);
-    let inner = r#"
-        local_cluster=$KAFKA_BOOTSTRAP_SERVERS
-        KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" health --json --timeout-ms 60000
-        ! KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" balance --execute 2>&1 || exit 1
-        KAFKA_BOOTSTRAP_SERVERS=$OTHER "$0" balance --execute -b $local_cluster"#;
-    let outer = r#""$0" health --timeout-ms 60000 && OTHER=$KAFKA_BOOTSTRAP_SERVERS \
-        "$0" cluster --temporary --nodes 1 --base-port 9092 -- sh -ec "$INNER" "$0""#;
-    let script = r#"ip link set lo up; "$0" cluster --temporary --nodes 1 -- sh -ec "$OUTER" "$0""#;
-    let mut shell = Command::new("unshare");
-    shell.args(["--map-root-user", "--net", "sh", "-ec", script]).arg(raftsman_binary());
-    let output = shell.env("INNER", inner).env("OUTER", outer).output().expect("a shell can be started");
-    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    assert!(output.status.success() && printed.contains("Nothing was changed"), "{printed}{errors}");
-    let both: Value = printed.lines().find_map(|line| serde_json::from_str(line).ok()).expect("there is JSON");
-    assert_eq!(both["local_cluster"]["bootstrap_servers"], "127.0.0.1:9092");
-    assert_ne!(both["local_cluster"]["cluster_id"], both["cluster_id"]);
 }

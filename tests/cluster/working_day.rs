@@ -208,33 +208,25 @@ fn the_advised_permissions_suffice_for_each_action_on_a_queue() {
 
 #[test]
 #[ignore = "needs Python"]
-fn a_terminal_gets_more_than_a_script() {
+fn a_terminal_and_a_script_get_the_same_tables() {
     require(&[Need::Python]);
     let cluster = start("--topic orders:1");
     let python = installed_clients().join("venv/bin/python");
     let spawn = format!("{} -c 'import pty, sys; pty.spawn(sys.argv[1:])' \"$0\"", python.display());
     let prepare = "raftsman queues create jobs; raftsman groups reset g --to start -t orders
-        raftsman kafka-consumer-groups --reset-offsets --group jobs.redrive.journal --to-earliest --topic dlq.jobs --execute
-        echo a | raftsman produce orders
-        echo [ > bad.json";
+        echo a | raftsman produce orders";
     check(&cluster, &[(prepare, 0, "")]);
     let both =
         |words: &str| [run(&cluster, &format!("{spawn} {words}")).1, run(&cluster, &format!("raftsman {words}")).1];
-    for (words, text, is_for_terminal) in [
-        ("topics describe orders", "SIZE", true),
-        ("topics describe orders", " B ", true),
-        ("groups list", "classic", true),
-        ("groups list", "REDRIVES-OF", true),
-        ("produce orders bad.json --json-array", "Produced 0", false),
+    for (words, text) in [
+        ("topics describe orders", "SIZE"),
+        ("topics describe orders", " B "),
+        ("groups list", "classic"),
+        ("groups list", "REDRIVES-OF"),
+        ("consume ordres", "did you mean orders?"),
     ] {
         let outputs = both(words);
-        assert_eq!(outputs.each_ref().map(|it| it.contains(text)), [is_for_terminal, !is_for_terminal], "{outputs:?}");
+        assert!(outputs.iter().all(|it| it.contains(text)), "{outputs:?}");
     }
-    // Scripts can have a terminal too, as with `docker exec -t`, so the released rows and columns stay in place.
-    for listed in both("groups list") {
-        let titles = Vec::from_iter(listed.split_whitespace().take(5));
-        assert!(titles == ["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG"] && listed.contains("jobs.redrive.journal"));
-    }
-    assert_eq!(both("consume ordres").map(|it| it.contains("did you mean orders?")), [true; 2]);
-    assert_eq!(both("queues describe jobs").map(|it| it.find("READY") < it.find("SETTING")), [true, false]);
+    assert_eq!(both("queues describe jobs").map(|it| it.find("READY") < it.find("SETTING")), [true; 2]);
 }

@@ -1,22 +1,19 @@
 //! Checks two promises to the users of a release: its data still opens completely, and what the
 //! latest release offered to programs is still offered and behaves the same ([`transcripts`]).
 //!
-//! `data/` has what each release wrote and offered; [`write`] makes it. Two opt-in tests run
+//! `data/` has what each release wrote and offered; [`write`] makes it. An opt-in test runs
 //! the same checks on larger data that librdkafka wrote, which is not in the repository.
 
 mod check;
 mod content;
-mod journal;
 mod surface;
 mod transcripts;
 mod write;
 
 use std::path::PathBuf;
 
-use raftsman_testkit::Need;
-use raftsman_testkit::{RELEASES, execute, python, raftsman_binary, repository, require};
-
 use content::Content;
+use raftsman_testkit::{RELEASES, raftsman_binary, repository};
 
 /// How the nodes of an archive were ended.
 const ENDINGS: [&str; 2] = ["stopped", "killed"];
@@ -59,13 +56,4 @@ fn everything_that_was_offered_still_is() {
     assert!(promised.lines().count() > 1_000, "the list is incomplete");
     let gone: Vec<&str> = promised.lines().filter(|line| !offered.contains(*line)).collect();
     assert!(gone.is_empty(), "no longer offered:\n{}", gone.join("\n"));
-}
-
-#[test]
-#[ignore = "run by hand, with the directory of the data in RAFTSMAN_RELEASED_DATA"]
-fn the_shared_check_finds_everything_offered() {
-    let (script, list) = (shared_file("surface.py"), shared_file("e4909e7-surface.txt"));
-    require(&[Need::Python]);
-    let mut check = python(&script.display().to_string());
-    execute(check.arg(raftsman_binary()).arg(list)).expect("nothing is gone");
 }

@@ -1,6 +1,6 @@
 //! Tables, JSON and confirmation prompts of Raftsman's own commands.
 
-use std::io::{IsTerminal, Write, stderr, stdin, stdout};
+use std::io::{IsTerminal, Write, stderr, stdin};
 
 use serde_json::{Value, json};
 
@@ -53,12 +53,6 @@ impl Format {
             return say!("{}", Format::json_line(&rows.into()));
         }
         table_lines(titles, rows).iter().for_each(|line| say!("{line}"));
-    }
-
-    /// Whether tables are printed to a terminal. Scripts rely on the columns and their order, so additional output is
-    /// shown only on a terminal.
-    pub fn is_for_terminal(self) -> bool {
-        !self.json && stdout().is_terminal()
     }
 
     /// Formats a value as one line of JSON. Also escapes the terminal control characters that JSON leaves unescaped.

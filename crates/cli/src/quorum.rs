@@ -110,9 +110,6 @@ fn report(node_id: i32, ReformPlan { last, removed, other_cluster, at_risk, corr
 
 fn next_steps(config: &ServerConfig) -> Vec<String> {
     let mut steps = vec![
-        "If a former voter still has its metadata and runs release 0.2.0, upgrade it or move its data away \
-         before it starts again. Otherwise such nodes can form a second quorum."
-            .to_owned(),
         "Start this node.".to_owned(),
         "Start the other controllers with their usual settings. Do not remove replicas that they still have. Restart \
          any brokers that kept running."

@@ -9,9 +9,6 @@ use raftsman_types::Principal;
 
 use super::input::{ConfigError, Settings, Warning};
 
-/// Log filters refer to this name.
-const LOGGER: &str = "raftsman_server::config::authorizer";
-
 const STANDARD_CLASS: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const ZOOKEEPER_CLASSES: [&str; 2] =
     ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
@@ -70,14 +67,12 @@ pub fn with_own_users(
             authorizer.own_users.insert(user.clone());
         } else if authorizer.super_users.contains(user) {
             tracing::warn!(
-                target: LOGGER,
                 "{principal} is in super.users, so any client that reaches listener {listener}, or another one \
                  without authentication, has all permissions"
             );
         } else if authorizer.allows_if_no_acl {
             authorizer.has_anonymous_nodes = true;
             tracing::warn!(
-                target: LOGGER,
                 "nodes do not authenticate on listener {listener}, so any client that reaches it may act as a node, \
                  and so bypass all ACLs: give it SASL or client certificates (see `raftsman docs security`)"
             );

@@ -87,10 +87,10 @@ async fn ask(client: &Client) -> Disks {
         match outcome {
             Ok((id, Ok(directories))) => drop(brokers.insert(id, directories)),
             Ok((id, Err(error))) => {
-                tracing::debug!(target: raftsman_http::LOGGER, "the console cannot describe the log directories of broker {id}: {error}")
+                tracing::debug!("the console cannot describe the log directories of broker {id}: {error}")
             }
             Err(error) => {
-                tracing::warn!(target: raftsman_http::LOGGER, "the console's task for describing log directories failed: {error}")
+                tracing::warn!("the console's task for describing log directories failed: {error}")
             }
         }
     }

@@ -21,7 +21,7 @@ pub(crate) async fn integrity(user: ConsoleUser) -> HandlerResult {
         match client.describe_integrity(Some(*id), false).await {
             Ok(response) => describe(*id, &response, user),
             Err(error) => {
-                tracing::debug!(target: raftsman_http::LOGGER, "the console cannot check broker {id} for corruption: {error}");
+                tracing::debug!("the console cannot check broker {id} for corruption: {error}");
                 let is_old = error.code() == Some(ErrorCode::UnsupportedVersion);
                 json!({ "broker": id, "ranges": [], "unknown": if is_old { "old" } else { "silent" } })
             }

@@ -30,6 +30,3 @@ pub use listeners::{API_LIMITS, HttpThread, serve_health};
 pub use memory::limit_memory;
 pub use metrics::Measured;
 pub use proxy_metrics::ProxyMetrics;
-
-/// The name under which log filters and JSON logs know the console.
-pub const LOGGER: &str = "raftsman_server::console";

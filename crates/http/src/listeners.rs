@@ -14,8 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::health::NodeHandles;
 use crate::registry::RegistryEndpoint;
-use crate::router;
-use crate::{LOGGER, ProxyMetrics};
+use crate::{ProxyMetrics, router};
 
 /// Work on a schema alone can take a stack of 2 MiB.
 const STACK_BYTES: usize = 8 << 20;
@@ -103,7 +102,7 @@ impl HttpThread {
             // All tasks of this runtime run in this call, and change the cluster only as a client
             // does.
             if let Err(panicked) = contain("a task of an HTTP listener", || runtime.block_on(until_stopped)) {
-                tracing::error!(target: LOGGER, "the {name} of this node has stopped: {panicked}");
+                tracing::error!("the {name} of this node has stopped: {panicked}");
             }
             // A name that is being looked up must not hold up the stop.
             runtime.shutdown_background();
@@ -119,7 +118,7 @@ impl Drop for HttpThread {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!(target: LOGGER, "the thread of an HTTP listener has panicked");
+            tracing::error!("the thread of an HTTP listener has panicked");
         }
     }
 }

@@ -165,11 +165,6 @@ pub fn expects_three_brokers(broker: &BrokerRegistration) -> bool {
     broker.features.iter().any(|(name, ..)| **name == *EXPECTS_THREE_BROKERS.0)
 }
 
-/// Whether a broker's release expects every other broker to connect to it, even one with which it shares nothing.
-pub fn awaits_all_peers(broker: &BrokerRegistration) -> bool {
-    *levels(&broker.features, BROKER_BEHAVIOR).end() < 1
-}
-
 /// Whether a broker's release keeps connections to brokers that it does not follow, at any finalized feature level.
 pub fn watches_peers(broker: &BrokerRegistration) -> bool {
     *levels(&broker.features, RAFTSMAN_METADATA_VERSION).end() >= 5

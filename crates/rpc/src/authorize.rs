@@ -31,7 +31,6 @@ pub const METHODS: &[(&str, Operation)] = &[
     ("/raftsman.controller.v1.Controller/AllocateProducerIds", ClusterAction),
     ("/raftsman.controller.v1.Controller/ReportUnreachable", ClusterAction),
     ("/raftsman.controller.v1.Controller/Forward", ClusterAction),
-    ("/raftsman.controller.v1.Controller/Administer", ClusterAction),
     ("/raftsman.controller.v1.Controller/DescribeQuorum", ClusterAction),
     ("/raftsman.controller.v1.Controller/CheckDeletion", ClusterAction),
     ("/raftsman.raft.v1.Raft/AppendEntries", ClusterAction),

@@ -14,11 +14,10 @@ mod revocable;
 
 pub use authorize::{Authorized, METHODS};
 pub use convert::{
-    ConvertError, RECORD_VERSION, UNNAMED_CALLER, caller_from_pb, caller_to_pb, features_from_pb, features_to_pb,
-    id_bytes, id_from_bytes, partition_from_pb, partition_to_pb,
+    ConvertError, RECORD_VERSION, caller_from_pb, caller_to_pb, features_from_pb, features_to_pb, generations_from_pb,
+    generations_to_pb, id_bytes, id_from_bytes, partition_from_pb, partition_to_pb, suspensions_from_pb,
+    suspensions_to_pb, users_from_pb, users_to_pb,
 };
-pub use convert::{generations_from_pb, generations_to_pb, users_from_pb, users_to_pb};
-pub use convert::{suspensions_from_pb, suspensions_to_pb};
 pub use generated::console::v1 as console;
 pub use generated::controller::v1 as controller;
 pub use generated::metadata::v1 as metadata;

@@ -56,7 +56,7 @@ pub use process_cluster::{ClusterOptions, ProcessCluster, free_ports};
 pub use process_node::ProcessNode;
 pub use protection::Protection;
 pub use raftsman_client::{CommitFloor, Found, History, Indeterminate, Outcome, Reads, Verdict};
-pub use released::{RELEASE_WITHOUT_JOURNAL, RELEASES, extract_release, released_binary};
+pub use released::{RELEASES, extract_release, released_binary};
 pub use running_command::{RunningCommand, is_alive, signal_process};
 pub use temporary_cluster::{TemporaryCluster, produce_consume_and_transact};
 pub use tools::Tools;

@@ -11,9 +11,6 @@ use crate::{Need, cargo, execute, repository, target};
 pub const RELEASES: [&str; 8] =
     ["d5a8b3b", "30cb773", "e4909e7", "f4f9553", "afd9d94", "ff1c7f9", "079714f", "1784fd8"];
 
-/// The last release without the journal.
-pub const RELEASE_WITHOUT_JOURNAL: &str = "30cb773";
-
 /// The path of a release's `raftsman` program. It is built on first use, in the target directory
 /// and the profile of this workspace, so that it shares the dependencies.
 ///

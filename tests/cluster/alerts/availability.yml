@@ -312,17 +312,6 @@ tests:
           - exp_labels: {severity: warning, namespace: a, broker: "2"}
             exp_annotations: {summary: "Node 2 has been in maintenance for four hours: if the work is done, run raftsman maintenance stop 2", runbook: raftsman docs RaftsmanMaintenanceForgotten}
 
-  - name: a controller of release 0.3.0 has demoted a broker
-    interval: 1m
-    input_series:
-      - {series: 'raftsman_broker_demotion_delay_seconds{instance="kafka-0", broker="1", resource="disk"}', values: 0x4 2x5}
-    alert_rule_test:
-      - eval_time: 6m
-        alertname: RaftsmanBrokerDemoted
-        exp_alerts:
-          - exp_labels: {severity: warning, broker: "1", cause: disk, resource: disk}
-            exp_annotations: {summary: "Broker 1 is demoted (disk): other brokers lead its partitions, and it has left the ISRs that can spare it", runbook: raftsman docs RaftsmanBrokerDemoted}
-
   - name: brokers cannot reach each other
     interval: 1m
     input_series:

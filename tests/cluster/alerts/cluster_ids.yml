@@ -49,22 +49,6 @@ tests:
     promql_expr_test:
       - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing"}[10m])', exp_samples: []}
 
-  - name: one healthy cluster of release 0.3.0 with a job for each rack
-    interval: 1m
-    input_series:
-      - {series: 'up{job="a", instance="n1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="a", instance="n1"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n1"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="a", instance="n1"}', values: 2x10}
-      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="a", instance="n1"}', values: 0x10}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="a", instance="n1"}', values: 3x10}
-      - {series: 'up{job="b", instance="n2"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="b", instance="n2"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="b", instance="n2"}', values: 0x10}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="b", instance="n2"}', values: 3x10}
-    promql_expr_test:
-      - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing"}[10m])', exp_samples: []}
-
   - name: two healthy clusters in one job, without labels
     interval: 1m
     input_series:
@@ -84,48 +68,6 @@ tests:
       - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", instance="b1"}', values: 3x10}
     promql_expr_test:
       - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing"}[10m])', exp_samples: []}
-
-  - name: a rolling upgrade from release 0.3.0, in which a standby controller goes first
-    interval: 1m
-    input_series:
-      - {series: 'up{job="a", instance="n1"}', values: 1x20}
-      - {series: 'raftsman_node_ready{job="a", instance="n1"}', values: 1x20}
-      - {series: 'raftsman_cluster_info{job="a", instance="n1", raftsman_cluster_id="A"}', values: _x12 1x8}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n1"}', values: 1x20}
-      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="a", instance="n1"}', values: 2x20}
-      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="a", instance="n1"}', values: 0x20}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="a", instance="n1"}', values: 3x20}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n1"}', values: 1x20}
-      - {series: 'up{job="b", instance="n2"}', values: 1x20}
-      - {series: 'raftsman_node_ready{job="b", instance="n2"}', values: 1x20}
-      - {series: 'raftsman_cluster_info{job="b", instance="n2", raftsman_cluster_id="A"}', values: _x2 1x18}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="b", instance="n2"}', values: 0x20}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="b", instance="n2"}', values: 3x20}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="b", instance="n2"}', values: 1x20}
-    promql_expr_test:
-      - {eval_time: 20m, expr: 'max_over_time(ALERTS{alertstate="firing"}[20m])', exp_samples: []}
-
-  - name: a rolling upgrade from release 0.3.0, in which the active controller goes first and pods change their addresses
-    interval: 1m
-    input_series:
-      - {series: 'up{job="raftsman", instance="n1"}', values: 1x20}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="n1"}', values: 1x20}
-      - {series: 'raftsman_cluster_info{job="raftsman", instance="n1", raftsman_cluster_id="A"}', values: 1x20}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="n1"}', values: 1x20}
-      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="raftsman", instance="n1"}', values: 2x20}
-      - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="raftsman", instance="n1"}', values: 0x20}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", instance="n1"}', values: 3x20}
-      - {series: 'up{job="raftsman", instance="10.0.0.1"}', values: 1x9 stale}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="10.0.0.1"}', values: 1x9 stale}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="10.0.0.1"}', values: 0x9 stale}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", instance="10.0.0.1"}', values: 3x9 stale}
-      - {series: 'up{job="raftsman", instance="10.0.0.2"}', values: _x10 1x10}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="10.0.0.2"}', values: _x10 1x10}
-      - {series: 'raftsman_cluster_info{job="raftsman", instance="10.0.0.2", raftsman_cluster_id="A"}', values: _x10 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="10.0.0.2"}', values: _x10 0x10}
-      - {series: 'kafka_server_kafkaserver_brokerstate{job="raftsman", instance="10.0.0.2"}', values: _x10 3x10}
-    promql_expr_test:
-      - {eval_time: 20m, expr: 'max_over_time(ALERTS{alertstate="firing"}[20m])', exp_samples: []}
 
   - name: one rack is down, and another has disappeared
     interval: 1m
@@ -175,18 +117,6 @@ tests:
       - {series: 'up{job="b", instance="n3"}', values: 1x10}
       - {series: 'raftsman_node_ready{job="b", instance="n3"}', values: 0x10}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="b", instance="n3"}', values: 0x10}
-    promql_expr_test:
-      - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing", severity="critical"}[10m])', exp_samples: []}
-
-  - name: an upgraded node is down, and a node of release 0.3.0 responds
-    interval: 1m
-    input_series:
-      - {series: 'up{job="raftsman", instance="n1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="n1"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="n1"}', values: 1x10}
-      - {series: 'up{job="raftsman", instance="n2"}', values: 1x4 0x15}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="n2"}', values: 1x4 stale}
-      - {series: 'raftsman_cluster_info{job="raftsman", instance="n2", raftsman_cluster_id="A"}', values: 1x4 stale}
     promql_expr_test:
       - {eval_time: 10m, expr: 'max_over_time(ALERTS{alertstate="firing", severity="critical"}[10m])', exp_samples: []}
 
@@ -314,24 +244,6 @@ tests:
           - exp_labels: {severity: critical, job: brokers, raftsman_cluster_id: A}
             exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
       - {eval_time: 10m, alertname: RaftsmanClusterDown, exp_alerts: []}
-
-  - name: a controller restarts without a quorum and reports no ID, beside a cluster of release 0.3.0
-    interval: 1m
-    input_series:
-      - {series: 'up{job="raftsman", instance="a1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="a1"}', values: 1x4 0x5}
-      - {series: 'raftsman_cluster_info{job="raftsman", instance="a1", raftsman_cluster_id="A"}', values: 1x4 stale}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="a1"}', values: 1x4 0x5}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="raftsman", instance="a1"}', values: 1x4 -1x5}
-      - {series: 'up{job="raftsman", instance="b1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="raftsman", instance="b1"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="raftsman", instance="b1"}', values: 1x10}
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftsmanNoController
-        exp_alerts:
-          - exp_labels: {severity: critical, job: raftsman, raftsman_cluster_id: A}
-            exp_annotations: {summary: "There is no active controller: topics cannot be changed, and leaders that die are not replaced", runbook: raftsman docs RaftsmanNoController}
 
   - name: relabeling adds a label to Kafka's metrics only
     interval: 1m

@@ -1,4 +1,4 @@
-# Several active controllers in one cluster page after a minute, as in release 0.3.0.
+# Several active controllers in one cluster page after a minute.
 rule_files: [../../../deploy/metrics/alerts.yml]
 tests:
   - name: two active controllers have one cluster ID
@@ -10,23 +10,6 @@ tests:
       - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n1"}', values: 1x10}
       - {series: 'raftsman_node_ready{job="a", instance="n2"}', values: 1x10}
       - {series: 'raftsman_cluster_info{job="a", instance="n2", raftsman_cluster_id="A"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n2"}', values: 0x4 1x5}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n2"}', values: 1x4 2x5}
-    alert_rule_test:
-      - {eval_time: 5m, alertname: RaftsmanNoController, exp_alerts: []}
-      - eval_time: 6m
-        alertname: RaftsmanNoController
-        exp_alerts:
-          - exp_labels: {severity: critical, job: a}
-            exp_annotations: {summary: "Several controllers are active: run raftsman health", runbook: raftsman docs RaftsmanNoController}
-
-  - name: two active controllers run release 0.3.0
-    interval: 1m
-    input_series:
-      - {series: 'raftsman_node_ready{job="a", instance="n1"}', values: 1x10}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n1"}', values: 1x10}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="a", instance="n2"}', values: 1x10}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n2"}', values: 0x4 1x5}
       - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n2"}', values: 1x4 2x5}
     alert_rule_test:
@@ -112,20 +95,6 @@ tests:
       - {series: 'raftsman_cluster_info{job="b", raftsman_cluster="x", instance="n3", raftsman_cluster_id="A"}', values: 1x10}
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="b", raftsman_cluster="x", instance="n3"}', values: 1x10}
       - {series: 'kafka_server_raftmetrics_current_leader{job="b", raftsman_cluster="x", instance="n3"}', values: 1x10}
-    alert_rule_test:
-      - {eval_time: 10m, alertname: RaftsmanNoController, exp_alerts: []}
-
-  - name: two healthy clusters in one job were upgraded from release 0.3.0
-    interval: 1m
-    input_series:
-      - {series: 'raftsman_node_ready{job="a", instance="n1"}', values: 1x10}
-      - {series: 'raftsman_cluster_info{job="a", instance="n1", raftsman_cluster_id="A"}', values: _ 1x9}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n1"}', values: 1x10}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n1"}', values: 1x10}
-      - {series: 'raftsman_node_ready{job="a", instance="n2"}', values: 1x10}
-      - {series: 'raftsman_cluster_info{job="a", instance="n2", raftsman_cluster_id="B"}', values: _ 1x9}
-      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="a", instance="n2"}', values: 1x10}
-      - {series: 'kafka_server_raftmetrics_current_leader{job="a", instance="n2"}', values: 2x10}
     alert_rule_test:
       - {eval_time: 10m, alertname: RaftsmanNoController, exp_alerts: []}
 

@@ -10,9 +10,7 @@ use raftsman_client::{
     Client, ClientError, ClientOptions, ProducerOptions, ProducerRecord, TransactionOptions, TransactionalProducer,
 };
 use raftsman_records::{RecordBatch, crc32c, split_batches};
-use raftsman_testkit::{
-    Access, ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, released_binary, wait_until,
-};
+use raftsman_testkit::{Access, ClusterOptions, ProcessCluster, ProcessNode, WAIT_TIMEOUT, wait_until};
 
 use super::scrubbing::{assert_verify, files};
 use super::{TOPIC, configure_topic, create_topic, start_tool, stop, wait_for_output};
@@ -150,19 +148,6 @@ fn verify_compares_the_live_keys_of_replicas_that_are_compacted_differently() {
     for flags in ["", "--max-keys 4"] {
         assert_verify(cluster.node(1), flags, false, &texts);
     }
-}
-
-#[test]
-#[ignore = "long: builds release 0.3.0"]
-fn verify_says_what_it_cannot_compare_during_an_upgrade() {
-    let release = released_binary("afd9d94").expect("the release can be built");
-    let mut cluster = ProcessCluster::prepare(&ClusterOptions::new(3, SETTINGS));
-    cluster.node(3).run_program(Some(release));
-    cluster.start_nodes();
-    create_topic(&cluster, "1:2:3");
-    write(&cluster.access(), 0..4);
-    let output = assert_verify(cluster.node(1), "", false, &["orders-0 on node 3: the broker runs 0.3.0"]);
-    assert!(!output.contains("Different"), "{output}");
 }
 
 #[test]

@@ -50,7 +50,7 @@ SystemCallErrorNumber=EPERM
 WantedBy=multi-user.target
 ";
 
-/// The first line of the hardening that 0.3.0 did not have. It ends with the section.
+/// The first line of the hardening that a customized service may have to turn off. It ends with the section.
 const FIRST_HARDENING: &str = "NoNewPrivileges=";
 
 /// Returns a drop-in that turns that hardening off.
@@ -67,26 +67,6 @@ fn no_hardening() -> String {
     resets.dedup();
     format!("# Turns off the hardening of raftsman.service.\n[Service]\n{}", resets.concat())
 }
-
-/// Keeps the hardening off if an installation from before 0.4.0 may need privileges: it has a drop-in with commands or
-/// devices, or its binary has file capabilities. The unpacking removes those, so this has to run before it.
-const BEFORE_INSTALLATION: &str = r#"#!/bin/sh
-set -e
-case "$1 $2" in
-    'upgrade 0.'[123].* | 'install 0.'[123].*) ;;
-    *) exit 0 ;;
-esac
-unit="$DPKG_ROOT/etc/systemd/system/raftsman.service"
-if [ -e "$unit" ]; then
-    exit 0
-fi
-if grep -Eqs '^[[:space:]]*(Exec[A-Za-z]+[[:space:]]*=[[:space:]]*[^+[:space:]]|Device)' "$unit".d/*.conf ||
-    getcap "$DPKG_ROOT/usr/bin/raftsman" 2>/dev/null | grep -q cap_; then
-    mkdir -p "$unit.d"
-    ln -sf /usr/share/raftsman/no-hardening.conf "$unit.d/00-no-hardening.conf"
-    echo "raftsman.service was customized, so its new hardening stays off. To turn it on, remove $unit.d/00-no-hardening.conf"
-fi
-"#;
 
 /// Creates the user, and restarts the service after an upgrade. The administrator starts it the
 /// first time, after checking the advertised address.
@@ -146,7 +126,6 @@ pub(super) fn package(product: &Product) -> io::Result<Vec<u8>> {
     let mut control_files = Tree::default();
     control_files.file("control", control, 0o644);
     control_files.file("conffiles", "/etc/raftsman/server.properties\n", 0o644);
-    control_files.file("preinst", BEFORE_INSTALLATION, 0o755);
     control_files.file("postinst", AFTER_INSTALLATION, 0o755);
     control_files.file("prerm", BEFORE_REMOVAL, 0o755);
     let mut archive = b"!<arch>\n".to_vec();
@@ -174,8 +153,6 @@ fn member(archive: &mut Vec<u8>, name: &str, bytes: &[u8]) {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
 
     #[test]
@@ -184,26 +161,5 @@ mod tests {
         assert!(text.contains("[Service]\nNoNewPrivileges=false\nPrivateDevices=false\n"), "{text}");
         assert!(text.ends_with("SystemCallArchitectures=\nSystemCallFilter=\nSystemCallErrorNumber=\n"), "{text}");
         assert!(!text.contains("ProtectSystem") && !text.contains("PrivateTmp"), "{text}");
-    }
-
-    #[test]
-    fn an_upgrade_keeps_the_hardening_off_for_a_drop_in_that_may_need_privileges() {
-        for (arguments, drop_in, is_off) in [
-            (&["upgrade", "0.3.0"][..], "ExecStartPre=/usr/bin/sudo mount /data", true),
-            (&["install", "0.2.0"], " DeviceAllow = /dev/sdb rw", true),
-            (&["upgrade", "0.3.0"], "ExecStartPre=+/usr/bin/mount /data\nMemoryMax=2G\n#ExecStop=x", false),
-            (&["upgrade", "0.4.0"], "ExecStartPre=/usr/bin/true", false),
-            (&["upgrade", "0.30.0"], "ExecStartPre=/usr/bin/true", false),
-            (&["install"], "ExecStartPre=/usr/bin/true", false),
-        ] {
-            let root = tempfile::tempdir().unwrap();
-            let directory = root.path().join("etc/systemd/system/raftsman.service.d");
-            std::fs::create_dir_all(&directory).unwrap();
-            std::fs::write(directory.join("override.conf"), format!("[Service]\n{drop_in}\n")).unwrap();
-            let mut script = Command::new("sh");
-            script.args(["-c", BEFORE_INSTALLATION, "preinst"]).args(arguments).env("DPKG_ROOT", root.path());
-            assert!(script.output().unwrap().status.success());
-            assert_eq!(directory.join("00-no-hardening.conf").is_symlink(), is_off, "{arguments:?} {drop_in}");
-        }
     }
 }

@@ -412,10 +412,6 @@ impl SessionObserver for Replicas {
         *self.0.config.budgets.forecasts.lock() = forecasts;
     }
 
-    fn watch_all_peers(&self, is_expected: bool) {
-        self.0.replicas.watch_all_peers(is_expected);
-    }
-
     fn can_resume_directories(&self) -> bool {
         self.0.replicas.can_resume_directories()
     }

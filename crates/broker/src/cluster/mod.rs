@@ -25,7 +25,6 @@ mod status;
 mod tests;
 mod watch;
 
-pub(crate) use controller::ForwardOutcome;
 pub use controller::{ControllerClient, ControllerError, ProducerIds};
 pub use credentials::MetadataCredentials;
 pub use image::MetadataCache;

@@ -51,8 +51,6 @@ pub(crate) trait SessionObserver: Send + Sync {
     }
     /// Called with the budget forecasts of each heartbeat response.
     fn on_forecasts(&self, _forecasts: Vec<BudgetForecast>) {}
-    /// Called with whether the active controller expects this broker to connect to all others, as in release 0.4.0.
-    fn watch_all_peers(&self, _is_expected: bool) {}
     /// Whether replicas that the metadata expects on this broker are missing. The broker must then register again to
     /// report them, before it may be unfenced.
     fn has_missing(&self) -> bool;
@@ -355,7 +353,6 @@ impl Session {
         self.client.controllers().on_response(address);
         self.client.controllers().record_committed_version(reply.metadata_version);
         stream.accepts_peer_exceptions = reply.accepts_peer_exceptions;
-        self.observer.watch_all_peers(!reply.accepts_peer_exceptions);
         self.observer.on_forecasts(reply.forecasts.iter().map(Into::into).collect());
         let response = HeartbeatOutcome {
             fenced: reply.fenced,

@@ -169,11 +169,8 @@ impl DeletionStatus {
         (state.suspensions.clone(), state.majority)
     }
 
-    /// Applies the active controller's response. `reply` is `None` if the controller runs version 0.2.0, which does not
-    /// compare clocks. This broker then trusts its own clock.
-    pub(super) fn take_reply(&self, reply: Option<CheckDeletionReply>) {
-        let own = WallTime::from(system_time());
-        let reply = reply.unwrap_or(CheckDeletionReply { majority_time_ms: Some(own.0), ..Default::default() });
+    /// Applies the active controller's response.
+    pub(super) fn take_reply(&self, reply: CheckDeletionReply) {
         let mut state = self.state.write();
         self.change_suspensions(&mut state, |suspensions| suspensions.merge(suspensions_from_pb(&reply.suspensions)));
         // Until other nodes have sent it their clock readings, a newly elected controller reports neither a majority
@@ -352,7 +349,10 @@ mod tests {
     fn start(directories: &[PathBuf], version: u64, epoch: u64) -> DeletionStatus {
         let (cluster_id, controller) = (Some("cluster".into()), Some((BrokerId(2), epoch)));
         let status = DeletionStatus::load(BrokerId(1), directories);
-        status.take_reply(None);
+        status.take_reply(CheckDeletionReply {
+            majority_time_ms: Some(WallTime::from(system_time()).0),
+            ..Default::default()
+        });
         assert!(!status.may_delete(), "before the first image");
         status.observe(&MetadataImage { version, cluster_id, controller, ..MetadataImage::default() }, || None);
         store(&status, directories);
@@ -382,7 +382,7 @@ mod tests {
         let reply = CheckDeletionReply { suspensions: suspensions_to_pb(&suspensions), ..Default::default() };
         for (path, is_writable) in [(directory.path().to_owned(), true), (directory.path().join("missing"), false)] {
             let status = start(&[], 10, 1);
-            status.take_reply(Some(reply.clone()));
+            status.take_reply(reply.clone());
             assert!(!status.may_delete() && status.findings().is_empty());
             let outcome = status.store(&[(Arc::new(raftsman_log::fs::RealFs::new()), path.clone())]);
             assert_eq!((outcome.is_ok(), status.findings().len()), (is_writable, 1));
@@ -426,7 +426,7 @@ mod tests {
             (Some(now.0), skews.clone(), true),
             (None, skews, false),
         ] {
-            status.take_reply(Some(CheckDeletionReply { majority_time_ms, skews, ..Default::default() }));
+            status.take_reply(CheckDeletionReply { majority_time_ms, skews, ..Default::default() });
             assert_eq!(status.may_delete(), may_delete, "{majority_time_ms:?}");
             assert!(majority_time_ms.is_none_or(|ms| is_near(WallTime(ms), status.trusted_time(now))));
         }
@@ -456,11 +456,7 @@ mod tests {
         let (status, own) = (start(&[], 10, 1), WallTime::from(system_time()));
         let (majority, skews) = (WallTime(own.0 + DAY_MS), vec![ClockSkew { node_id: 1, ahead_ms: -DAY_MS }]);
         for majority_time_ms in [Some(majority.0), None] {
-            status.take_reply(Some(CheckDeletionReply {
-                majority_time_ms,
-                skews: skews.clone(),
-                ..Default::default()
-            }));
+            status.take_reply(CheckDeletionReply { majority_time_ms, skews: skews.clone(), ..Default::default() });
             assert!(is_near(status.trusted_time(own), majority) && !status.may_delete());
         }
         assert!(status.findings()[0].message.contains("no majority agrees"));

@@ -1,14 +1,14 @@
 //! Which cluster and schema registry Raftsman's own commands use.
 //!
-//! Reading order: [`ClusterArguments`] (the order of precedence), [`profiles`], then `registry` and `local_node`.
+//! Reading order: [`ClusterArguments`] (the order of precedence), [`profiles`], then `registry`.
 
-mod local_node;
 pub mod profiles;
 mod registry;
 
 use std::time::Duration;
 
 use clap::Args;
+use profiles::Profiles;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_env::time::Instant;
 
@@ -16,8 +16,6 @@ use crate::failure::Failure;
 use crate::kafka::{
     ClientProperties, ConnectionArguments, SERVERS_VARIABLE, connect_within, servers, servers_in, variable,
 };
-pub use local_node::Candidates;
-use profiles::Profiles;
 
 pub const DEFAULT_SERVER: &str = "127.0.0.1:9092";
 pub const REGISTRY_VARIABLE: &str = "SCHEMA_REGISTRY_URL";
@@ -194,6 +192,5 @@ mod tests {
         let arguments = |flags: &str| crate::parse::<ClusterArguments>(flags.split_whitespace());
         let uses_file = ["", "-b f:1", "--profile b", &file].map(|it| arguments(it).uses_address_in_file().unwrap());
         assert_eq!(uses_file, [false, false, false, true]);
-        assert_eq!(arguments(&file).resolve_on_node().unwrap().chosen.bootstrap_server.unwrap(), "b:1");
     }
 }

@@ -18,26 +18,17 @@ mod undo_log;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-pub use arguments::BalanceArguments;
-
 use arguments::Action;
+pub use arguments::BalanceArguments;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::output::{complain, say};
+use raftsman_cli_support::output::say;
 use raftsman_kafka_tools::reassign_partitions::plan::to_json;
 use survey::ClusterSnapshot;
 
 /// Runs the command.
 pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
     let action = arguments.action()?;
-    let candidates = arguments.target.resolve_on_node()?;
-    if let Some(ambiguity) = candidates.ambiguity().or_else(|| candidates.doubt()) {
-        if matches!(action, Action::Execute | Action::Cancel) {
-            let remedy = "Nothing was changed. Name the cluster with --bootstrap-server";
-            return Err(Failure::Message(format!("{ambiguity}. {remedy}.")));
-        }
-        complain!("WARN {ambiguity}. This plan is for the cluster in the variable.");
-    }
-    let connection = candidates.chosen;
+    let connection = arguments.target.resolve()?.connection;
     connection.run("raftsman-balance", async |client| match action {
         Action::Cancel => execute::cancel(&client, connection.bootstrap_server()?).await,
         Action::Execute => execute::execute(&client, arguments, connection.bootstrap_server()?).await,

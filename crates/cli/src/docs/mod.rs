@@ -1,15 +1,13 @@
 //! `raftsman docs`: prints the manual, which is part of the binary so that every installation has it.
 
-mod former_names;
 mod page;
 
 use std::process::ExitCode;
 
+pub use page::Page;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::say;
 use raftsman_settings::syntax::similar;
-
-pub use page::Page;
 
 const EXAMPLES: &str = "Examples:
   raftsman docs RaftsmanDiskFull          # what to do about an alert
@@ -43,19 +41,12 @@ pub fn run(arguments: &Arguments, pages: &[Page]) -> Result<ExitCode, Failure> {
 fn look_up(pages: &[Page], query: &str) -> Result<String, Failure> {
     let (path, title) = query.split_once([' ', '#']).unwrap_or((query, ""));
     let name = page::name_of(path);
-    let former =
-        || former_names::of_page(name, &page::anchor(title)).and_then(|(name, title)| text_of(pages, name, title));
-    if let Some(text) = text_of(pages, name, title).or_else(former) {
+    if let Some(text) = text_of(pages, name, title) {
         return Ok(text);
     }
     let sections = Vec::from_iter(pages.iter().filter_map(|page| Some(page.render(&page.section(query)?, pages))));
     if !sections.is_empty() {
         return Ok(sections.join("\n"));
-    }
-    if let Some(text) =
-        former_names::of_section(&page::anchor(query)).and_then(|(name, title)| text_of(pages, name, title))
-    {
-        return Ok(text);
     }
     let page = page_named(pages, name);
     let headings = pages.iter().flat_map(Page::lines).map(|line| line.heading);

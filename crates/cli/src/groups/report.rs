@@ -265,8 +265,7 @@ pub async fn list(client: &Client, check: StallCheck, format: Format) -> Result<
             None => row,
         }
     };
-    let details: &[&str] = if format.is_for_terminal() { &["GROUP-PROTOCOL", "REDRIVES-OF"] } else { &[] };
-    let titles = [&["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG"], details].concat();
+    let titles = ["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG", "GROUP-PROTOCOL", "REDRIVES-OF"];
     format.rows(&titles, &Vec::from_iter(listings.iter().map(row)));
     survey.conclude()?;
     check_all_listed(client).await?;

@@ -8,15 +8,14 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::select_ok;
-use raftsman_cli_support::addressing::{Candidates, ClusterArguments, DEFAULT_SERVER};
+use output::Checked;
+use raftsman_cli_support::addressing::{ClusterArguments, DEFAULT_SERVER};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ConnectionArguments, block_on, connect_within};
 use raftsman_cli_support::output::{complain, say};
 use raftsman_client::{Client, ClientError, ClusterDescription};
 use raftsman_health::{CLIENT_ID, Check, Report, Strictness, View, with_timeout};
 use tokio::time::{Instant, timeout_at};
-
-use output::Checked;
 
 /// `raftsman health`.
 #[derive(Debug, Args)]
@@ -45,26 +44,12 @@ pub struct HealthArguments {
 
 /// Prints the nodes, the quorum and the partitions that have problems. Exits with 0 only if there are no problems.
 pub fn run(arguments: &HealthArguments) -> Result<ExitCode, Failure> {
-    let candidates = arguments.candidates()?;
-    let check_at = |connection: &ConnectionArguments| {
-        let result = check(arguments, connection);
-        let is_well = |report: &Report| if arguments.server_only { report.has_controller } else { report.is_well() };
-        let is_well = result.as_ref().is_ok_and(|(report, _)| is_well(report));
-        Checked { servers: connection.bootstrap_server.clone().unwrap_or_default(), is_well, result }
-    };
-    let (chosen, local) = (check_at(&candidates.chosen), candidates.local.as_ref().map(check_at));
-    let is_well = chosen.is_well && local.as_ref().is_none_or(|local| local.is_well);
-    if let Some(ambiguity) = candidates.ambiguity() {
-        complain!("WARN {ambiguity}, so both were checked. --bootstrap-server selects one.");
-    }
-    if let Some(doubt) = candidates.doubt() {
-        complain!("WARN {doubt}. Only the cluster in the variable was checked.");
-    }
-    let mut lines = match &local {
-        _ if arguments.json => vec![output::to_json(&chosen, local.as_ref()).to_string()],
-        Some(local) => output::lines_of_both(&chosen, local),
-        None => output::lines_of_one(chosen)?,
-    };
+    let connection = arguments.connection()?;
+    let result = check(arguments, &connection);
+    let passes = |report: &Report| if arguments.server_only { report.has_controller } else { report.is_well() };
+    let is_well = result.as_ref().is_ok_and(|(report, _)| passes(report));
+    let checked = Checked { servers: connection.bootstrap_server.unwrap_or_default(), is_well, result };
+    let mut lines = if arguments.json { vec![checked.to_json().to_string()] } else { checked.lines()? };
     if !is_well && !arguments.json {
         // Scripts expect the verdict on the last line.
         lines.insert(lines.len() - 1, "Help: raftsman docs troubleshooting health-findings".to_owned());
@@ -120,7 +105,7 @@ fn check(
 impl HealthArguments {
     /// A container's health check always targets the container's own node, even if the environment or the credentials
     /// file names another cluster.
-    fn candidates(&self) -> Result<Candidates, Failure> {
+    fn connection(&self) -> Result<ConnectionArguments, Failure> {
         let mut target = self.target.clone();
         if self.server_only && target.profile.is_none() && !target.connection.has_address() {
             if target.uses_address_in_file()? {
@@ -130,7 +115,7 @@ impl HealthArguments {
             }
             target.connection.bootstrap_server = Some(DEFAULT_SERVER.to_owned());
         }
-        target.resolve_on_node()
+        Ok(target.resolve()?.connection)
     }
 
     fn timed_out(&self) -> Failure {

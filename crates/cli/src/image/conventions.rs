@@ -1,7 +1,7 @@
 //! Debezium's variables, Bitnami's initial controllers and the REST listener of `confluent-local`. Images before 0.5.0
 //! ignored them.
 
-use super::data::{CONVENTIONS_MARK, Directories};
+use super::data::CONVENTIONS_MARK;
 use super::directories;
 use super::settings::Settings;
 use super::step::Step;
@@ -112,30 +112,4 @@ fn restricts_rest_proxy(variable: &str) -> bool {
         ["AUTHENTICATION_", "API_"].iter().any(|prefix| name.starts_with(prefix))
             || ["EXTENSION_CLASS", "INITIALIZOR"].iter().any(|part| name.contains(part))
     })
-}
-
-/// Before 0.5.0, a single node without an advertised address told all clients to use localhost. Clients behind a proxy
-/// container depend on that, because they look like other containers.
-pub fn keep_advertising_localhost(settings: &mut Settings, directories: &Directories) {
-    let addresses = ["advertised.listeners", "advertised.host.name", "advertised.port", "host.name"];
-    let has_address = !settings.file().is_empty() || addresses.iter().any(|key| settings.has(key));
-    if has_address || settings.get(VOTERS).contains(',') || !directories.predate(CONVENTIONS_MARK) {
-        return;
-    }
-    let controller = format!("{}:", or(&settings.get("controller.listener.names"), "CONTROLLER"));
-    let listeners = settings.get("listeners");
-    let clients = listeners.split([',', '\n']).filter(|listener| !listener.starts_with(&controller));
-    let clients: Vec<String> = clients.map(|listener| listener.replacen("0.0.0.0", "", 1)).collect();
-    if let [only] = clients.as_slice() {
-        if only.is_empty() || only.contains("://:") {
-            settings.set_fallback("advertised.host.name", "localhost");
-        }
-        return;
-    }
-    // advertised.host.name would apply to only one of several listeners.
-    let advertised = clients.iter().filter_map(|listener| {
-        let (name, port) = listener.split_once("://:")?;
-        port.starts_with(|digit| matches!(digit, '1'..='9')).then(|| format!("{name}://localhost:{port}"))
-    });
-    settings.set_fallback("advertised.listeners", &advertised.collect::<Vec<_>>().join(","));
 }

@@ -90,7 +90,7 @@ impl Planner<'_> {
         let initial_controllers = conventions::translate(&mut self.settings, mounted.is_some(), &mut self.steps);
         let directories = directories::choose(&mut self.settings, mounted.is_some(), &mut self.steps)?;
         let is_migrated = directories.come_from_kafka();
-        self.translate_variables(&directories, is_migrated)?;
+        self.translate_variables(is_migrated)?;
         if self.request.is_start() {
             self.check_data(&directories)?;
             self.steps.extend(topics::create(&self.settings));
@@ -123,7 +123,6 @@ impl Planner<'_> {
         }
         directories::warn_of_kafkas_data(self.container, directories, &mut self.steps);
         volumes::warn_of_unused_volume(self.container, directories, &self.settings.node_id(), &mut self.steps);
-        conventions::keep_advertising_localhost(&mut self.settings, directories);
         // In those images, Kafka's tools were links to the program, so no shell dropped variables.
         if self.request.script.contains("/bin/") {
             self.restore_variables(OF_SCRIPT);
@@ -150,14 +149,13 @@ impl Planner<'_> {
         Some(path)
     }
 
-    fn translate_variables(&mut self, directories: &Directories, is_migrated: bool) -> Result<(), Rejection> {
+    fn translate_variables(&mut self, is_migrated: bool) -> Result<(), Rejection> {
         bitnami::check_extra_flags(&self.settings, is_migrated, &mut self.steps)?;
         bitnami::run_commands(&mut self.settings)?;
         secrets::translate(&mut self.settings, &mut self.steps)?;
         bitnami::secure_listeners(&mut self.settings, is_migrated, &mut self.steps)?;
         // The node would warn of it as an unknown setting.
         self.settings.unset("KAFKA_LOGS_DIRS");
-        conventions::keep_advertising_localhost(&mut self.settings, directories);
         Ok(())
     }
 

@@ -1,13 +1,11 @@
 //! `raftsman kubernetes before-upgrade`. An upgrade must be able to repair a cluster that is down, so this hook asks
 //! the nodes only what Kubernetes does not know.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{count, say};
-use raftsman_cli_support::visibility::all_topics;
 
 use super::layout::NODES_PORT;
 use super::node::SharedArguments;
@@ -97,33 +95,12 @@ async fn check_rollout(arguments: &BeforeUpgradeArguments) -> Result<(), Failure
              anyway, add --no-hooks."
         ))
     };
-    let mut found = obstacles(&sets, &BTreeSet::new());
-    let may_hide_lag = |pod: &Pod| pod.has_old_probe && pod.is_outdated && pod.state == State::Ready;
-    if found.is_empty() && sets.iter().any(|set| !set.is_updated && set.pods.iter().any(may_hide_lag)) {
-        let behind = brokers_out_of_sync(release).await;
-        found = obstacles(&sets, &behind.map_err(|why| degraded(format!("the cluster does not respond ({why})")))?);
-    }
+    let found = obstacles(&sets);
     let describe = |pod: &&Pod| match pod.state {
-        State::Ready => format!("pod {} is out of sync", pod.name),
-        State::Unready => format!("pod {} is not ready", pod.name),
+        State::Ready | State::Unready => format!("pod {} is not ready", pod.name),
         State::Down => format!("pod {} is down", pod.name),
     };
     if found.is_empty() { Ok(()) } else { Err(degraded(Vec::from_iter(found.iter().map(describe)).join(", "))) }
-}
-
-/// Ignores leaderless partitions and new replicas, as the probe `/in-sync` does.
-async fn brokers_out_of_sync(release: &Release) -> Result<BTreeSet<i32>, Failure> {
-    let client = release.brokers().await?;
-    let moves = client.list_reassignments().await?;
-    let mut behind = BTreeSet::new();
-    for (name, topic) in &all_topics(&client).await?.topics {
-        for partition in topic.partitions.iter().filter(|it| it.leader.is_some() && it.isr.len() < it.replicas.len()) {
-            let moving = moves.iter().find(|it| it.at.topic == *name && it.at.partition == partition.index);
-            let is_new = |id: &i32| moving.is_some_and(|it| it.adding.contains(id));
-            behind.extend(partition.replicas.iter().copied().filter(|id| !partition.isr.contains(id) && !is_new(id)));
-        }
-    }
-    Ok(behind)
 }
 
 async fn check_drained(

@@ -1,7 +1,5 @@
 //! The pods of a release, whether the cluster survives their rolling update, and which of them restarts next.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use serde_json::Value;
@@ -43,8 +41,6 @@ pub struct Pod {
     pub is_outdated: bool,
     /// Whether the pod differs from its StatefulSet's template, and has not been deleted yet.
     pub must_restart: bool,
-    /// Whether its readiness probe is `/ready`, which misses a broker that falls behind after its start.
-    pub has_old_probe: bool,
 }
 
 pub struct StatefulSet {
@@ -106,7 +102,6 @@ impl Pod {
             true => State::Unready,
             false => State::Down,
         };
-        let container = named(&object["spec"]["containers"], "name", "raftsman");
         Pod {
             name,
             member,
@@ -115,17 +110,16 @@ impl Pod {
             must_restart: !object.is_null()
                 && object["metadata"]["deletionTimestamp"].is_null()
                 && object["metadata"]["labels"]["controller-revision-hash"] != *template_hash,
-            has_old_probe: container["readinessProbe"]["httpGet"]["path"] == "/ready",
         }
     }
 }
 
-/// The pods whose state makes the update unsafe. `behind` are the brokers that are out of sync despite their probe.
-pub fn obstacles<'a>(sets: &'a [StatefulSet], behind: &BTreeSet<i32>) -> Vec<&'a Pod> {
+/// The pods whose state makes the update unsafe.
+pub fn obstacles(sets: &[StatefulSet]) -> Vec<&Pod> {
     if !sets.iter().any(|set| !set.is_updated && set.pods.iter().any(|pod| pod.is_outdated)) {
         return Vec::new();
     }
-    let is_impaired = |pod: &&Pod| pod.state != State::Ready || behind.contains(&pod.member.node_id());
+    let is_impaired = |pod: &&Pod| pod.state != State::Ready;
     let mut found = Vec::new();
     for set in sets {
         // Impaired pods do no harm if they are replaced before any healthy pod stops, which is how a failed update is
@@ -213,8 +207,8 @@ mod tests {
         StatefulSet { object: Value::Null, is_updated: false, pods }
     }
 
-    fn named(sets: &[StatefulSet], behind: &[i32]) -> String {
-        obstacles(sets, &behind.iter().copied().collect()).iter().map(|pod| pod.name.as_str()).collect()
+    fn named(sets: &[StatefulSet]) -> String {
+        obstacles(sets).iter().map(|pod| pod.name.as_str()).collect()
     }
 
     #[test]
@@ -233,12 +227,11 @@ mod tests {
             ("rrruu", "3"),
             ("rrddd", "2"),
         ] {
-            assert_eq!(named(&[set(pods, 3)], &[]), expected, "{pods}");
+            assert_eq!(named(&[set(pods, 3)]), expected, "{pods}");
         }
-        assert_eq!(named(&[set("d", 1)], &[]), "");
-        assert_eq!(named(&[set("rrr", 3)], &[1]), "1");
-        assert_eq!(named(&[StatefulSet { is_updated: true, ..set("drr", 3) }], &[]), "");
-        assert_eq!(named(&[set("rrr", 0), StatefulSet { is_updated: true, ..set("RRD", 3) }], &[]), "2");
+        assert_eq!(named(&[set("d", 1)]), "");
+        assert_eq!(named(&[StatefulSet { is_updated: true, ..set("drr", 3) }]), "");
+        assert_eq!(named(&[set("rrr", 0), StatefulSet { is_updated: true, ..set("RRD", 3) }]), "2");
     }
 
     #[test]

@@ -28,6 +28,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use encoding::{Comparison, Encoding};
+use input::Input;
+use limits::Limits;
+use placement::{Placement, PlacementArguments};
 use raftsman_cli_support::addressing::Target;
 use raftsman_cli_support::dialog::Format;
 use raftsman_cli_support::failure::Failure;
@@ -39,7 +43,12 @@ use raftsman_kafka_tools::console_producer::Sender;
 use raftsman_metadata::{Operation, Resource};
 use raftsman_schemas::registry::wire::Part;
 use raftsman_types::ErrorCode;
+use reader::Draft;
+pub use reader::Reader;
+use schedule::Schedule;
+use schemas::Schemas;
 use serde_json::json;
+use stored_keys::StoredKeys;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
 
@@ -48,15 +57,6 @@ use crate::denial::explained;
 use crate::position::now_ms;
 use crate::progress::Progress;
 use crate::topics::lookup::find_partitions;
-use encoding::{Comparison, Encoding};
-use input::Input;
-use limits::Limits;
-use placement::{Placement, PlacementArguments};
-use reader::Draft;
-pub use reader::Reader;
-use schedule::Schedule;
-use schemas::Schemas;
-use stored_keys::StoredKeys;
 
 /// The maximum number of copied records that are read ahead to determine which key hash the original topic uses.
 const LOOKAHEAD_RECORDS: usize = 1_000;
@@ -197,7 +197,7 @@ async fn write(
     let outcome = run.produce(inputs, &mut sender, &mut signals).await;
     run.progress.clear();
     let (written, outcome) = sender.finish(outcome).await;
-    if written > 0 || outcome.is_ok() || !arguments.format.is_for_terminal() {
+    if written > 0 || outcome.is_ok() || arguments.format.json {
         run.report(written, arguments.format);
     }
     outcome

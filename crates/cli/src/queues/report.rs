@@ -42,12 +42,11 @@ pub async fn describe(client: &Client, name: &str, format: Format) -> Result<(),
         ("workers", &["MEMBER-ID", "CLIENT-ID", "HOST"]),
         ("settings", &["SETTING", "VALUE", "OF"]),
     ];
-    let (before_states, after_states) = sections.split_at(if format.is_for_terminal() { 0 } else { sections.len() });
-    format.sections(&described, &SUMMARY, before_states);
+    format.sections(&described, &SUMMARY, &[]);
     if !format.json {
         say!("");
         format.rows(&STATES, std::slice::from_ref(&described));
-        format.lists(&described, after_states);
+        format.lists(&described, &sections);
     }
     warn_of_removed(&described);
     conclude(&problems)

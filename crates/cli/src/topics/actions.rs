@@ -222,9 +222,7 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     let mut described = summary(name, &topic);
     described["partitions"] = partitions.collect();
     let settings = client.describe_configs(&resource(name)).await;
-    if format.json || format.is_for_terminal() {
-        add_storage(client, name, &topic, settings.as_deref().unwrap_or_default(), &mut described).await;
-    }
+    add_storage(client, name, &topic, settings.as_deref().unwrap_or_default(), &mut described).await;
     let (entries, failure) = match settings {
         Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
             complain!("WARN the settings are not shown, because they need the permission DescribeConfigs");
@@ -241,8 +239,7 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
         ("partitions", &["PARTITION", "LEADER", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET"][..]),
         ("settings", &["SETTING", "VALUE", "SOURCE"]),
     ];
-    let storage: &[&str] = if format.is_for_terminal() { &["SIZE", "RETENTION"] } else { &[] };
-    format.sections(&described, &[&SUMMARY, storage].concat(), &sections);
+    format.sections(&described, &[&SUMMARY[..], &["SIZE", "RETENTION"]].concat(), &sections);
     ranges.check_complete()?;
     failure.map_or(Ok(()), Err)
 }

@@ -33,7 +33,7 @@ pub struct ReplicaCheck {
     pub common_start: Offset,
     /// The offset up to which the outcome of transactions, or the live keys, are compared.
     pub stable_offset: Offset,
-    /// Part of the replica's description, unless the broker runs release 0.3.0.
+    /// Part of the replica's description.
     pub view: Option<ConsumerView>,
     /// Set if this check scans keys instead of scrubbing.
     pub keys: Option<LiveKeys>,

@@ -11,8 +11,7 @@ use super::replica::{ReplicaCheck, State};
 use crate::units::size;
 
 const MAX_NAMES: usize = 10;
-const OLD_BROKER: &str = "the broker runs 0.3.0, so its log start offsets, transactions and live keys were not compared; \
-    run this command again after its upgrade";
+const NOT_COMPARED: &str = "the broker has not described its log start offsets, transactions and live keys";
 const REMEDY: &str = "Remedy: find out which replica is right, for example with raftsman kafka-dump-log; the majority can \
     be wrong. Stop each broker with a wrong replica, and wait until a right one leads. Then move the wrong replica's \
     directory out of the log directory, keep it, and start the broker, which copies the partition from the leader.";
@@ -54,7 +53,7 @@ impl Report {
         }
         for replica in partitions.iter().filter(|it| it.replicas.len() > 1).flat_map(|it| it.replicas.iter()) {
             if replica.state == State::Complete && !replica.is_comparable() {
-                unchecked.entry((replica.node_id, OLD_BROKER)).or_default().push(replica.partition_name());
+                unchecked.entry((replica.node_id, NOT_COMPARED)).or_default().push(replica.partition_name());
             }
         }
         for ((node_id, cause), partitions) in unchecked {

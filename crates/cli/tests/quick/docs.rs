@@ -41,9 +41,6 @@ fn pages_and_sections_are_found_as_people_name_them() {
         ("security/tls", "# TLS"),
         ("identity-provider", "# Single sign-on"),
         ("scrubbing", "## Scrubbing"),
-        ("docs/quorum-changes.md#two-clusters", "## Two clusters"),
-        ("limits Risks of data loss", "## Risks of data loss"),
-        ("known-weaknesses", "# Known issues"),
         ("raftsmandiskfull", "### RaftsmanDiskFull"),
         ("--search not_enough_replicas", "raftsman docs "),
     ] {
@@ -54,40 +51,6 @@ fn pages_and_sections_are_found_as_people_name_them() {
     assert!(run("raftsman docs RaftsmanDiskFul").unwrap_err().contains("did you mean RaftsmanDiskFull?"));
     assert!(run("raftsman docs recovery nothing").unwrap_err().contains("did you mean recovery?"));
     assert!(run("raftsman docs --search no-such-text").is_err());
-}
-
-/// The name of each released page, with the anchors of its headings.
-fn released_pages() -> impl Iterator<Item = (&'static str, &'static str)> {
-    include_str!("released-docs.txt")
-        .lines()
-        .filter(|line| !line.starts_with('#'))
-        .filter_map(|line| line.split_once(' '))
-}
-
-#[test]
-#[ignore = "slow"]
-fn released_pages_and_sections_are_still_found() {
-    let names = released_pages()
-        .flat_map(|(page, anchors)| anchors.split(' ').chain([""]).map(move |it| format!("{page} {it}")));
-    // For an unknown name, the command can also succeed with the results of a search.
-    let missing = Vec::from_iter(
-        names.filter(|name| !run(&format!("raftsman docs {name}")).is_ok_and(|text| text.starts_with('#'))),
-    );
-    assert!(missing.is_empty(), "add these to crates/cli/src/docs/former_names.rs: {missing:?}");
-}
-
-#[test]
-fn the_site_redirects_removed_pages() {
-    let (contents, book) = (read("docs/SUMMARY.md"), read("book.toml"));
-    for (page, _) in released_pages().filter(|(page, _)| !contents.contains(&format!("{page}.md)"))) {
-        let (_, rest) =
-            book.split_once(&format!("\"/{page}.html\" = \"")).expect("book.toml redirects each removed page");
-        let (successor, _) = rest.split_once(".html").unwrap();
-        assert!(
-            contents.contains(&format!("({successor}.md)")),
-            "{page} is redirected to the missing page {successor}"
-        );
-    }
 }
 
 #[test]

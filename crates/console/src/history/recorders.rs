@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use raftsman_http::LOGGER;
 use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::recording::Recording;
@@ -31,7 +30,7 @@ impl Recorders {
             };
             match copied {
                 Ok(recording) => return Some(recording),
-                Err(cause) => tracing::info!(target: LOGGER, "cannot copy the charts of broker {broker}: {cause}"),
+                Err(cause) => tracing::info!("cannot copy the charts of broker {broker}: {cause}"),
             }
         }
         None
@@ -55,7 +54,7 @@ impl Recorders {
                     self.0.insert(key, has_console);
                     found.extend(has_console.then_some(broker));
                 }
-                Err(cause) => tracing::debug!(target: LOGGER, "cannot ask broker {broker} for its console: {cause}"),
+                Err(cause) => tracing::debug!("cannot ask broker {broker} for its console: {cause}"),
             }
             if found.len() == RECORDERS {
                 break;

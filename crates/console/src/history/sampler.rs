@@ -11,7 +11,6 @@ use raftsman_client::Client;
 use raftsman_client::any_group::Group;
 use raftsman_client::group_lag::{ConsumerLag, GroupLags};
 use raftsman_env::time::{Instant, sleep, timeout};
-use raftsman_http::LOGGER;
 use raftsman_metadata::MetadataImage;
 use raftsman_types::TopicPartition;
 
@@ -73,7 +72,7 @@ pub(crate) async fn run(console: &Parts) {
         let image = console.metadata.load();
         let client = match console.clients.of(broker_client_id(&image, console.node_id)) {
             Ok(client) => client,
-            Err(error) => return tracing::warn!(target: LOGGER, "the console has no charts: {error}"),
+            Err(error) => return tracing::warn!("the console has no charts: {error}"),
         };
         let mut groups = Vec::new();
         if image.topic_by_name("__consumer_offsets").is_some() {
@@ -111,7 +110,7 @@ impl Priorities {
     /// Describes the groups with members, and then the others, each kind up to about its number of offsets.
     async fn describe(&mut self, client: &Client, max_offsets: usize, max_idle_offsets: usize) -> Vec<Group> {
         let mut listed = client.list_groups(&[], &[]).await.unwrap_or_else(|error| {
-            tracing::debug!(target: LOGGER, "the console's lag charts have a gap: {error}");
+            tracing::debug!("the console's lag charts have a gap: {error}");
             Vec::new()
         });
         listed.sort_by_key(|group| (group.state == "Empty", Reverse(self.0.get(&group.group_id).copied())));
@@ -133,7 +132,7 @@ impl Survey {
         let mut lags = lag::measure(console, client, &groups, partitions).await;
         match client.describe_readers(&groups).await {
             Ok(readers) => lags.readers = readers,
-            Err(error) => tracing::debug!(target: LOGGER, "the console may miss stalls of new groups: {error}"),
+            Err(error) => tracing::debug!("the console may miss stalls of new groups: {error}"),
         }
         for (at, committed) in groups.iter().flat_map(|group| &group.committed) {
             let Some(end) = lags.ends.get(at) else { continue };

@@ -32,8 +32,6 @@ use super::sessions::SINGLE_SIGN_ON_LIFETIME;
 use super::{cookies, logins_of, read_json};
 use crate::Shared;
 
-/// Log filters refer to this name.
-const LOG_TARGET: &str = "raftsman_http::console::login::single_sign_on";
 const DISCOVERY_LIFETIME: Duration = Duration::from_secs(300);
 /// Keeps a slow provider from holding all of the console's connections, which password logins need too.
 const MAX_WAITING_LOGINS: usize = 16;
@@ -190,7 +188,7 @@ impl RelyingParty {
         if let Some(url) = discovery.endpoint("userinfo_endpoint").ok().filter(|_| token.is_thin())
             && let Err(why) = self.add_user_info(&mut token, url, tokens.access_token.as_deref()).await
         {
-            tracing::warn!(target: LOG_TARGET, "the ID token of a login lacks the user's name or groups, and UserInfo has failed: {why}");
+            tracing::warn!("the ID token of a login lacks the user's name or groups, and UserInfo has failed: {why}");
         }
         token.identify(system_time().into()).map_err(invalid)
     }

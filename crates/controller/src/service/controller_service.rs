@@ -6,9 +6,8 @@ use std::time::Duration;
 use futures::Stream;
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_protocol::ApiKey;
-use raftsman_rpc::controller as pb;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
-use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES};
+use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES, controller as pb};
 use raftsman_types::{BrokerId, Caller, ErrorCode};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
@@ -16,7 +15,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::driver::{Input, RequestResult};
 use super::maintenance::survey_nodes;
-use super::{convert, forwarded_caller, released, reply, session, voters, watch as watcher};
+use super::{convert, forwarded_caller, reply, session, voters, watch as watcher};
 use crate::decide::{self, KafkaRequest, RequestError};
 use crate::heartbeat::{BrokerPosition, SessionEvent, StreamId};
 use crate::raft::{Quorum, QuorumState};
@@ -287,21 +286,6 @@ impl controller_server::Controller for ControllerService {
         let _admission = self.quorum.election.admit_admin_request().await;
         let (decided, version) = self.decide(Ok(forwarded), limit(request.timeout_ms)).await?;
         reply::forwarded(decided, request.api_version, version).map(Response::new)
-    }
-
-    async fn administer(
-        &self,
-        request: Request<pb::AdministerRequest>,
-    ) -> Result<Response<pb::AdministerReply>, Status> {
-        if self.quorum.authorizer.is_enforcing() {
-            let reason = "the controller has an authorizer, and this broker's release does not forward the client's \
-                 principal: upgrade it";
-            return Err(Status::permission_denied(reason));
-        }
-        let request = request.into_inner();
-        self.check(request.sender.as_ref())?;
-        let (decided, version) = self.decide(released::administer(&request), limit(request.timeout_ms)).await?;
-        released::administer_reply(decided, version, released::item_names(&request)).map(Response::new)
     }
 
     async fn describe_quorum(

@@ -5,16 +5,14 @@ use prost::Message;
 use raftsman_rpc::{ConvertError, controller as pb};
 
 use super::convert::{allocate_producer_ids, alter_partition, forward, heartbeat, register_broker};
-use super::released::administer;
 
 pub(crate) fn message(kind: u8, bytes: Bytes) {
-    match kind % 6 {
+    match kind % 5 {
         0 => take(pb::RegisterBrokerRequest::decode(bytes), register_broker),
         1 => take(pb::BrokerHeartbeat::decode(bytes), heartbeat),
         2 => take(pb::AlterPartitionRequest::decode(bytes), alter_partition),
         3 => take(pb::AllocateProducerIdsRequest::decode(bytes), allocate_producer_ids),
-        4 => take(pb::ForwardRequest::decode(bytes), forward),
-        _ => take(pb::AdministerRequest::decode(bytes), administer),
+        _ => take(pb::ForwardRequest::decode(bytes), forward),
     }
 }
 

@@ -17,7 +17,6 @@ mod load_figures;
 mod maintenance;
 #[cfg(test)]
 mod rejections;
-mod released;
 mod reply;
 mod running_notice;
 mod session;

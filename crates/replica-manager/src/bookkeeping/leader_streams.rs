@@ -14,24 +14,8 @@ use crate::subscriptions::fetch_state::LeaderAddress;
 pub(crate) struct LeaderStreams {
     /// The replication streams to leaders, keyed by leader and fetcher index.
     streams: Mutex<BTreeMap<(BrokerId, usize), Arc<FetchStream>>>,
-    /// Lock order: `peers` is locked before `streams`.
-    peers: Mutex<WatchedPeers>,
-}
-
-#[derive(Default)]
-struct WatchedPeers {
-    unrelated: BTreeSet<BrokerId>,
-    /// Whether this broker keeps a stream to every other broker. That is needed if the active controller treats any
-    /// missing stream as a fault, as release 0.4.0 does.
-    watches_all: bool,
-}
-
-impl WatchedPeers {
-    /// The unfenced brokers to which this broker needs no stream.
-    fn unwatched(&self) -> &BTreeSet<BrokerId> {
-        static NONE: BTreeSet<BrokerId> = BTreeSet::new();
-        if self.watches_all { &NONE } else { &self.unrelated }
-    }
+    /// The unfenced brokers to which this broker needs no stream. It is locked before `streams`.
+    unrelated: Mutex<BTreeSet<BrokerId>>,
 }
 
 impl LeaderStreams {
@@ -60,10 +44,10 @@ impl LeaderStreams {
 
     /// Opens a stream to each watched broker, and updates the addresses and broker epochs of all streams.
     pub fn update(&self, core: &Arc<Core>, start: impl Fn(&Arc<FetchStream>)) {
-        let peers = self.peers.lock();
+        let unrelated = self.unrelated.lock();
         let image = core.image();
         for peer in image.brokers.keys().filter(|id| **id != core.me() && image.is_active(**id)) {
-            if !peers.unwatched().contains(peer) {
+            if !unrelated.contains(peer) {
                 self.get_or_open(core, *peer, 0, &start);
             }
         }
@@ -92,9 +76,9 @@ impl LeaderStreams {
     /// Closes the streams that have no partitions and lead to unwatched peers. Call this under the `publishing` lock,
     /// so that no partition is added to a stream meanwhile.
     pub fn close_unwatched(&self) {
-        let peers = self.peers.lock();
+        let unrelated = self.unrelated.lock();
         let mut streams = self.streams.lock();
-        let unused = streams.extract_if(.., |(peer, _), it| peers.unwatched().contains(peer) && !it.has_partitions());
+        let unused = streams.extract_if(.., |(peer, _), it| unrelated.contains(peer) && !it.has_partitions());
         unused.for_each(|(_, stream)| stream.stop());
     }
 
@@ -118,20 +102,15 @@ impl LeaderStreams {
     }
 
     pub fn is_related_to(&self, peer: BrokerId) -> bool {
-        !self.peers.lock().unrelated.contains(&peer)
+        !self.unrelated.lock().contains(&peer)
     }
 
     pub fn unwatched_peers(&self) -> BTreeSet<BrokerId> {
-        self.peers.lock().unwatched().clone()
+        self.unrelated.lock().clone()
     }
 
     /// Sets the peers that are unrelated to this broker. Call [`update`](Self::update) afterwards.
     pub fn set_unrelated_peers(&self, unrelated: BTreeSet<BrokerId>) {
-        self.peers.lock().unrelated = unrelated;
-    }
-
-    /// Sets whether the unrelated peers are watched too, and returns the previous value.
-    pub fn set_watches_all(&self, watches_all: bool) -> bool {
-        std::mem::replace(&mut self.peers.lock().watches_all, watches_all)
+        *self.unrelated.lock() = unrelated;
     }
 }

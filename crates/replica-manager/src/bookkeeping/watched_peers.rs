@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use raftsman_metadata::{MetadataImage, features};
+use raftsman_metadata::MetadataImage;
 use raftsman_types::BrokerId;
 
 /// Each broker watches this many unfenced brokers on either side of it, in a ring ordered by ID. An unreachable broker
@@ -13,9 +13,8 @@ const NEIGHBORS: usize = 3;
 /// The coordinators of these topics exchange requests with the leaders of all partitions.
 const HUB_TOPICS: [&str; 2] = ["__transaction_state", "__share_group_state"];
 
-/// Returns the unfenced brokers that are unrelated to `me`. A broker is related if it shares a partition with `me`, is
-/// a neighbor in the ring, or runs a release that expects all peers to connect. A broker with a replica of one of the
-/// `HUB_TOPICS` is related to all brokers.
+/// Returns the unfenced brokers that are unrelated to `me`. A broker is related if it shares a partition with `me`, or
+/// is a neighbor in the ring. A broker with a replica of one of the `HUB_TOPICS` is related to all brokers.
 pub(crate) fn unrelated(
     image: &MetadataImage,
     me: BrokerId,
@@ -27,5 +26,5 @@ pub(crate) fn unrelated(
     let others = Vec::from_iter(ring.filter(|(id, _)| **id != me && image.is_active(**id)));
     let distant = others.iter().take(others.len().saturating_sub(NEIGHBORS)).skip(NEIGHBORS);
     let is_related = |id: BrokerId| hubs.contains(&me) || hubs.contains(&id) || shares_partition(id);
-    distant.filter(|(id, peer)| !is_related(**id) && !features::awaits_all_peers(peer)).map(|(id, _)| **id).collect()
+    distant.map(|(id, _)| **id).filter(|id| !is_related(*id)).collect()
 }

@@ -79,6 +79,5 @@ pub(crate) fn reply_to_pb(unread: &[Option<ConsumerLag>]) -> pb::UnreadReply {
 
 fn lag_from_pb(unread: &pb::Unread) -> Option<ConsumerLag> {
     let (records, age) = (unread.records, unread.age_ms.map(Duration::from_millis));
-    // Release 0.3.0 sends no `deleted`.
-    Some(ConsumerLag { records, age, deleted: unread.deleted.or(records.map(|_| 0))? })
+    Some(ConsumerLag { records, age, deleted: unread.deleted? })
 }

@@ -114,15 +114,6 @@ impl ReplicaManager {
         if image.is_active(core.me()) { core.followers.first_awaited(core.now(), peers) } else { None }
     }
 
-    /// Sets whether the active controller expects a stream to every other broker. Streams that are no longer needed
-    /// close with the next change of brokers or replicas.
-    pub fn watch_all_peers(&self, is_expected: bool) {
-        let was_expected = self.inner.streams.set_watches_all(is_expected);
-        if is_expected && !was_expected {
-            self.inner.update_streams();
-        }
-    }
-
     /// Whether `peer` shares partitions or coordinator traffic with this broker, or is this broker's neighbor by ID.
     pub fn is_related_to(&self, peer: BrokerId) -> bool {
         self.inner.streams.is_related_to(peer)

@@ -1,4 +1,4 @@
-use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage, features};
+use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_types::{BrokerEpoch, BrokerId};
 
 use super::cluster::registration;
@@ -8,7 +8,6 @@ fn image(brokers: i32, change: impl Fn(&mut BrokerRegistration)) -> MetadataImag
     let mut image = MetadataImage::default();
     for id in 1..=brokers {
         let mut broker = registration(id, BrokerEpoch(1), 1);
-        broker.features.push((features::BROKER_BEHAVIOR.into(), 0, 1));
         change(&mut broker);
         image.brokers.insert(broker.id, broker.into());
     }
@@ -16,15 +15,15 @@ fn image(brokers: i32, change: impl Fn(&mut BrokerRegistration)) -> MetadataImag
 }
 
 #[test]
-fn a_broker_watches_its_neighbors_those_with_its_partitions_and_older_releases() {
-    let image = image(60, |broker| match broker.id.0 {
-        3 => broker.state = BrokerState::Fenced,
-        40 => broker.features.clear(),
-        _ => {}
+fn a_broker_watches_its_neighbors_and_those_with_its_partitions() {
+    let image = image(60, |broker| {
+        if broker.id.0 == 3 {
+            broker.state = BrokerState::Fenced;
+        }
     });
     let unrelated = unrelated(&image, BrokerId(2), |peer| peer.0 == 20);
     let watched = (1..=60).map(BrokerId).filter(|id| id.0 != 2 && image.is_active(*id) && !unrelated.contains(id));
-    assert_eq!(Vec::from_iter(watched.map(|id| id.0)), [1, 4, 5, 6, 20, 40, 59, 60]);
+    assert_eq!(Vec::from_iter(watched.map(|id| id.0)), [1, 4, 5, 6, 20, 59, 60]);
 }
 
 #[test]

@@ -5,15 +5,6 @@ use raftsman_types::{Caller, Principal, UserGroups};
 use super::ConvertError;
 use crate::controller::ForwardRequest;
 
-/// The caller of a forwarded request that names no principal, at a controller that denies nothing.
-/// No other place turns a missing identity into permissions.
-///
-/// Brokers of release `30cb773` leave `ForwardRequest.principal` empty when they ask for
-/// themselves, and `Administer`, which release `d5a8b3b` sends, has no such field. Both methods
-/// need ClusterAction, with which a sender could also name `Node`. This release always names a
-/// principal. A controller of `30cb773` takes `Node` for a user, and denies no user anything.
-pub const UNNAMED_CALLER: Caller = Caller::NODE;
-
 /// A request in which only the caller's fields are set.
 pub fn caller_to_pb(caller: &Caller) -> ForwardRequest {
     ForwardRequest {
@@ -34,7 +25,6 @@ pub fn caller_from_pb(request: &ForwardRequest) -> Result<Caller, ConvertError> 
     let malformed =
         |field, text: &str| ConvertError::Malformed { field, reason: format!("{text:?} is not understood") };
     let principal = match request.principal.as_str() {
-        "" => return Ok(UNNAMED_CALLER),
         "Node" => Principal::Node,
         text => Principal::User(text.strip_prefix("User:").ok_or_else(|| malformed("principal", text))?.into()),
     };

@@ -30,7 +30,7 @@ use raftsman_types::{BrokerId, DirectoryId, TopicId, TopicIdPartition, Uuid};
 
 use crate::metadata as pb;
 
-pub use caller::{UNNAMED_CALLER, caller_from_pb, caller_to_pb};
+pub use caller::{caller_from_pb, caller_to_pb};
 pub use deletion::{suspensions_from_pb, suspensions_to_pb};
 pub use partition::{partition_from_pb, partition_to_pb};
 pub use registration::{features_from_pb, features_to_pb};

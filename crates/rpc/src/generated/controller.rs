@@ -562,150 +562,6 @@ pub struct ForwardReply {
     #[prost(uint64, tag = "4")]
     pub version: u64,
 }
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct AdministerRequest {
-    #[prost(message, optional, tag = "1")]
-    pub sender: ::core::option::Option<Sender>,
-    #[prost(uint32, tag = "2")]
-    pub timeout_ms: u32,
-    #[prost(oneof = "administer_request::Operation", tags = "3, 4, 5, 6")]
-    pub operation: ::core::option::Option<administer_request::Operation>,
-}
-/// Nested message and enum types in `AdministerRequest`.
-pub mod administer_request {
-    #[derive(Clone, PartialEq, ::prost::Oneof)]
-    pub enum Operation {
-        #[prost(message, tag = "3")]
-        CreateTopics(super::CreateTopics),
-        #[prost(message, tag = "4")]
-        DeleteTopics(super::DeleteTopics),
-        #[prost(message, tag = "5")]
-        AlterConfigs(super::AlterConfigs),
-        #[prost(message, tag = "6")]
-        CreatePartitions(super::CreatePartitions),
-    }
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct AdministerReply {
-    /// One result per topic or resource, in the order of the request.
-    #[prost(message, repeated, tag = "1")]
-    pub results: ::prost::alloc::vec::Vec<OperationResult>,
-    /// The metadata version that holds the change: wait for it before telling the client.
-    #[prost(uint64, tag = "2")]
-    pub version: u64,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct OperationResult {
-    #[prost(int32, tag = "1")]
-    pub error_code: i32,
-    #[prost(string, tag = "2")]
-    pub error_message: ::prost::alloc::string::String,
-    #[prost(string, tag = "3")]
-    pub name: ::prost::alloc::string::String,
-    #[prost(bytes = "bytes", tag = "4")]
-    pub topic_id: ::prost::bytes::Bytes,
-    #[prost(int32, tag = "5")]
-    pub partition_count: i32,
-    #[prost(int32, tag = "6")]
-    pub replication_factor: i32,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct CreateTopics {
-    #[prost(message, repeated, tag = "1")]
-    pub topics: ::prost::alloc::vec::Vec<NewTopic>,
-    #[prost(bool, tag = "2")]
-    pub validate_only: bool,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct NewTopic {
-    #[prost(string, tag = "1")]
-    pub name: ::prost::alloc::string::String,
-    /// -1: the controller's num.partitions.
-    #[prost(int32, tag = "2")]
-    pub partition_count: i32,
-    /// -1: the controller's default.replication.factor.
-    #[prost(int32, tag = "3")]
-    pub replication_factor: i32,
-    /// A manual assignment, in partition order; then the two above are -1.
-    #[prost(message, repeated, tag = "4")]
-    pub assignments: ::prost::alloc::vec::Vec<ReplicaAssignment>,
-    #[prost(message, repeated, tag = "5")]
-    pub configs: ::prost::alloc::vec::Vec<ConfigEntry>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ReplicaAssignment {
-    #[prost(int32, tag = "1")]
-    pub partition: i32,
-    #[prost(int32, repeated, tag = "2")]
-    pub broker_ids: ::prost::alloc::vec::Vec<i32>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigEntry {
-    #[prost(string, tag = "1")]
-    pub key: ::prost::alloc::string::String,
-    #[prost(string, optional, tag = "2")]
-    pub value: ::core::option::Option<::prost::alloc::string::String>,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct DeleteTopics {
-    #[prost(message, repeated, tag = "1")]
-    pub topics: ::prost::alloc::vec::Vec<TopicReference>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct TopicReference {
-    /// One of the two is set.
-    #[prost(string, tag = "1")]
-    pub name: ::prost::alloc::string::String,
-    #[prost(bytes = "bytes", tag = "2")]
-    pub topic_id: ::prost::bytes::Bytes,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct AlterConfigs {
-    #[prost(message, repeated, tag = "1")]
-    pub resources: ::prost::alloc::vec::Vec<ResourceConfigs>,
-    #[prost(bool, tag = "2")]
-    pub validate_only: bool,
-    /// AlterConfigs replaces all settings of a resource; IncrementalAlterConfigs (KIP-339) changes
-    /// some.
-    #[prost(bool, tag = "3")]
-    pub incremental: bool,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct ResourceConfigs {
-    #[prost(int32, tag = "1")]
-    pub resource_type: i32,
-    #[prost(string, tag = "2")]
-    pub resource_name: ::prost::alloc::string::String,
-    #[prost(message, repeated, tag = "3")]
-    pub operations: ::prost::alloc::vec::Vec<ConfigOperation>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigOperation {
-    #[prost(string, tag = "1")]
-    pub key: ::prost::alloc::string::String,
-    #[prost(string, optional, tag = "2")]
-    pub value: ::core::option::Option<::prost::alloc::string::String>,
-    /// 0 set, 1 delete, 2 append, 3 subtract (KIP-339).
-    #[prost(int32, tag = "3")]
-    pub operation: i32,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct CreatePartitions {
-    #[prost(message, repeated, tag = "1")]
-    pub topics: ::prost::alloc::vec::Vec<MorePartitions>,
-    #[prost(bool, tag = "2")]
-    pub validate_only: bool,
-}
-#[derive(Clone, PartialEq, ::prost::Message)]
-pub struct MorePartitions {
-    #[prost(string, tag = "1")]
-    pub name: ::prost::alloc::string::String,
-    /// The total after the change.
-    #[prost(int32, tag = "2")]
-    pub partition_count: i32,
-    #[prost(message, repeated, tag = "3")]
-    pub assignments: ::prost::alloc::vec::Vec<ReplicaAssignment>,
-}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeQuorumRequest {}
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1129,33 +985,6 @@ pub mod controller_client {
                 .insert(GrpcMethod::new("raftsman.controller.v1.Controller", "Forward"));
             self.inner.unary(req, path, codec).await
         }
-        /// The same from brokers of earlier versions, which do not know Forward.
-        pub async fn administer(
-            &mut self,
-            request: impl tonic::IntoRequest<super::AdministerRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::AdministerReply>,
-            tonic::Status,
-        > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/raftsman.controller.v1.Controller/Administer",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(
-                    GrpcMethod::new("raftsman.controller.v1.Controller", "Administer"),
-                );
-            self.inner.unary(req, path, codec).await
-        }
         /// The quorum's leader and each member's position, for health checks and tools. Served by every
         /// controller.
         pub async fn describe_quorum(
@@ -1319,11 +1148,6 @@ pub mod controller_server {
             &self,
             request: tonic::Request<super::ForwardRequest>,
         ) -> std::result::Result<tonic::Response<super::ForwardReply>, tonic::Status>;
-        /// The same from brokers of earlier versions, which do not know Forward.
-        async fn administer(
-            &self,
-            request: tonic::Request<super::AdministerRequest>,
-        ) -> std::result::Result<tonic::Response<super::AdministerReply>, tonic::Status>;
         /// The quorum's leader and each member's position, for health checks and tools. Served by every
         /// controller.
         async fn describe_quorum(
@@ -1863,51 +1687,6 @@ pub mod controller_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ForwardSvc(inner);
-                        let codec = tonic_prost::ProstCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/raftsman.controller.v1.Controller/Administer" => {
-                    #[allow(non_camel_case_types)]
-                    struct AdministerSvc<T: Controller>(pub Arc<T>);
-                    impl<
-                        T: Controller,
-                    > tonic::server::UnaryService<super::AdministerRequest>
-                    for AdministerSvc<T> {
-                        type Response = super::AdministerReply;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::AdministerRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Controller>::administer(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = AdministerSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -1,18 +1,8 @@
 {{- /*
 A pod applies the differences between server.properties and original.properties to its own settings: see files/start.sh.
-Pods of the chart 0.3.0 read server.properties directly, so its settings do not change while one of them exists.
 */}}
-{{- $name := include "raftsman.name" . }}
-{{- $inUse := "" }}
-{{- range $index := until (int .Values.replicas) }}
-  {{- with (lookup "v1" "Pod" $.Release.Namespace (print $name "-" $index)).metadata }}
-    {{- if not (hasKey (.annotations | default dict) "raftsman/revision") }}
-      {{- $inUse = get ((lookup "v1" "ConfigMap" $.Release.Namespace $name).data | default dict) "server.properties" }}
-    {{- end }}
-  {{- end }}
-{{- end }}
 {{- $header := "# Rendered by Helm. Edits apply when a pod restarts. Unedited lines follow its annotation raftsman/server.properties.\n" }}
-{{- $settings := print $header ($inUse | default (include "raftsman.serverProperties" .) | replace "\r\n" "\n" | trimPrefix $header | trim) -}}
+{{- $settings := print $header (include "raftsman.serverProperties" . | replace "\r\n" "\n" | trim) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

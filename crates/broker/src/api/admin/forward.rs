@@ -1,7 +1,6 @@
 //! Forwards requests that change the metadata to the active controller. The response is sent once this broker's own
 //! metadata contains the change, so that the client's next request to this broker sees the change.
 
-use std::iter::repeat;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,13 +9,12 @@ use raftsman_env::time::Instant;
 use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, check_user_groups};
 use raftsman_metadata::{Authorizer, MetadataImage};
 use raftsman_protocol::{Message, Reader, Request, Str, Writer};
-use raftsman_rpc::controller::administer_request::Operation;
-use raftsman_rpc::controller::{ForwardRequest, OperationResult};
+use raftsman_rpc::controller::ForwardRequest;
 use raftsman_rpc::{MAX_CONTROLLER_REQUEST_BYTES, caller_to_pb};
 use raftsman_types::{Caller, ErrorCode};
 
 use crate::api::{CloseReason, Context, Node};
-use crate::cluster::{ControllerClient, ForwardOutcome};
+use crate::cluster::ControllerClient;
 
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_TIMEOUT: Duration = Duration::from_secs(300);
@@ -25,9 +23,8 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     fn timeout_ms(&self) -> i32;
 
-    /// Builds the response on this node. Used if the whole request was rejected, or if a controller of an older release
-    /// handled it. `results` has one result for each item of the request, in request order.
-    fn build_response(&self, version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> Self::Response;
+    /// The response if the whole request is rejected.
+    fn rejected(&self, version: i16, why: &Outcome) -> Self::Response;
 
     /// Returns an error if this node rejects the request itself, or `None` if the request should be forwarded.
     fn forbidden(&self, _ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
@@ -42,12 +39,6 @@ pub(crate) trait Forwarded: Request<Response: Send> + Send + Sync + 'static {
     /// Whether the controller has rejected a part of the request because of `partitions.max.bytes`.
     fn exceeded_budget(&self, _response: &Self::Response) -> bool {
         false
-    }
-
-    /// Converts the request to the `Administer` format that older controllers understand. Returns `None` if that format
-    /// cannot express the request.
-    fn released_form(&self, _version: i16) -> Option<Operation> {
-        None
     }
 }
 
@@ -64,14 +55,9 @@ impl Outcome {
         Outcome { code, message: (!message.is_empty()).then(|| Str::from(message)) }
     }
 
-    fn result(self) -> OperationResult {
-        OperationResult {
-            error_code: self.code.code().into(),
-            error_message: self.message.map(String::from).unwrap_or_default(),
-            partition_count: -1,
-            replication_factor: -1,
-            ..Default::default()
-        }
+    /// The fields `error_code` and `error_message` of a response.
+    pub(crate) fn fields(&self) -> (i16, Option<Str>) {
+        (self.code.code(), self.message.clone())
     }
 }
 
@@ -90,7 +76,7 @@ pub(crate) async fn forward<R: Forwarded>(
         Ok(response) => Ok(response),
         Err(rejection) => {
             tracing::info!(client = %ctx.peer.address, request = %R::KEY, "not done: {}", rejection.message.as_deref().unwrap_or_default());
-            Ok(request.build_response(version, &mut repeat(rejection.result())))
+            Ok(request.rejected(version, &rejection))
         }
     }
 }
@@ -172,9 +158,8 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         needs_authorizer,
         ..caller_to_pb(caller)
     };
-    let released = request.released_form(version);
     // The extra 1024 bytes cover the fields that the gRPC client fills in.
-    let size = forwarded.encoded_len().max(released.as_ref().map_or(0, Operation::encoded_len)) + 1024;
+    let size = forwarded.encoded_len() + 1024;
     if size > MAX_CONTROLLER_REQUEST_BYTES {
         let message = format!(
             "The request of {size} bytes exceeds the controller's limit of {MAX_CONTROLLER_REQUEST_BYTES}: split it \
@@ -182,36 +167,18 @@ pub(in crate::api) async fn ask_controller<R: Forwarded>(
         );
         return Ok(Err(Outcome::of(ErrorCode::InvalidRequest, message)));
     }
-    let outcome = match controller.forward(forwarded, released, timeout).await {
-        Ok(outcome) => outcome,
+    let reply = match controller.forward(forwarded, timeout).await {
+        Ok(reply) => reply,
         Err(error) => return Ok(Err(Outcome::of(error.error_code(), error.to_string()))),
     };
-    match outcome {
-        ForwardOutcome::Response(reply) => {
-            match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
-                ErrorCode::None => {}
-                ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
-                code => return Ok(Err(Outcome::of(code, reply.error_message))),
-            }
-            let response = R::Response::decode(&mut Reader::for_response(reply.body), version);
-            let malformed =
-                |error| CloseReason::because(format!("the controller's {} response is malformed: {error}", R::KEY));
-            Ok(Ok((response.map_err(malformed)?, reply.version)))
-        }
-        ForwardOutcome::Released(reply) => {
-            let missing =
-                Outcome::of(ErrorCode::UnknownServerError, "The controller returned no result for this item.").result();
-            let response = request.build_response(version, &mut reply.results.into_iter().chain(repeat(missing)));
-            Ok(Ok((response, reply.version)))
-        }
-        ForwardOutcome::NotServed => {
-            let message = format!(
-                "The active controller runs an earlier version, which does not support {}: upgrade it first.",
-                R::KEY
-            );
-            Ok(Err(Outcome::of(ErrorCode::UnsupportedVersion, message)))
-        }
+    match i16::try_from(reply.error_code).map_or(ErrorCode::UnknownServerError, ErrorCode::from_code) {
+        ErrorCode::None => {}
+        ErrorCode::UnsupportedVersion => return Err(CloseReason::because(reply.error_message)),
+        code => return Ok(Err(Outcome::of(code, reply.error_message))),
     }
+    let response = R::Response::decode(&mut Reader::for_response(reply.body), version);
+    let malformed = |error| CloseReason::because(format!("the controller's {} response is malformed: {error}", R::KEY));
+    Ok(Ok((response.map_err(malformed)?, reply.version)))
 }
 
 fn body<R: Request>(request: &R, version: i16) -> Result<Bytes, CloseReason> {

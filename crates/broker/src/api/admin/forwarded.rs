@@ -19,7 +19,9 @@ use raftsman_protocol::messages::create_partitions::{
 };
 use raftsman_protocol::messages::create_topics::{CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse};
 use raftsman_protocol::messages::delete_acls::{DeleteAclsFilterResult, DeleteAclsRequest, DeleteAclsResponse};
-use raftsman_protocol::messages::delete_topics::{DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse};
+use raftsman_protocol::messages::delete_topics::{
+    DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
+};
 use raftsman_protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
@@ -32,14 +34,11 @@ use raftsman_protocol::messages::unregister_controller::{UnregisterControllerReq
 use raftsman_protocol::messages::update_features::{
     UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
-use raftsman_rpc::controller::OperationResult;
-use raftsman_rpc::controller::administer_request::Operation;
 use raftsman_settings::node::PARTITIONS_MAX_BYTES;
-use raftsman_types::{ErrorCode, Uuid};
+use raftsman_types::ErrorCode;
 
 use super::cordons::{self, NewValue};
 use super::forward::{Forwarded, Outcome};
-use super::released;
 use super::schemas_topic;
 use super::stores::{self, Changes};
 use crate::api::{Context, Node};
@@ -83,16 +82,11 @@ const DELETION_DISABLED_FROM: i16 = 3;
 /// The timeout for forwarded requests that have no timeout field.
 pub(in crate::api) const TIMEOUT_MS: i32 = 30_000;
 
-pub(super) type Results<'a> = &'a mut dyn Iterator<Item = OperationResult>;
-
-/// Returns the error code and message of the next result, or UNKNOWN_SERVER_ERROR if no result is left.
-pub(in crate::api) fn next(results: Results<'_>) -> (i16, Option<Str>) {
-    results.next().map_or((ErrorCode::UnknownServerError.code(), None), outcome)
-}
-
-fn outcome(result: OperationResult) -> (i16, Option<Str>) {
-    let code = i16::try_from(result.error_code).unwrap_or(ErrorCode::UnknownServerError.code());
-    (code, Some(Str::from(result.error_message)).filter(|message| !message.is_empty()))
+/// Returns the topics to delete, from whichever field this version of the request uses.
+fn topics_to_delete(request: &DeleteTopicsRequest) -> Vec<DeleteTopicState> {
+    let named =
+        request.topic_names.iter().map(|name| DeleteTopicState { name: Some(name.clone()), ..Default::default() });
+    request.topics.iter().cloned().chain(named).collect()
 }
 
 /// The topic policies use the same error code, so only the message identifies the budget.
@@ -119,20 +113,13 @@ impl Forwarded for CreateTopicsRequest {
         self.timeout_ms
     }
 
-    /// Builds a response without the topics' configs. It also omits the partition counts, because clients take a
-    /// missing count to mean that the configs are unavailable.
-    fn build_response(&self, _version: i16, results: Results<'_>) -> CreateTopicsResponse {
-        let topics = self.topics.iter().zip(results).map(|(topic, result)| {
-            let topic_id = result.topic_id[..].try_into().map(Uuid).unwrap_or_default();
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> CreateTopicsResponse {
+        let topics = self.topics.iter().map(|topic| {
+            let (error_code, error_message) = why.fields();
             let name = topic.name.clone();
-            CreatableTopicResult { name, topic_id, error_code, error_message, configs: None, ..Default::default() }
+            CreatableTopicResult { name, error_code, error_message, configs: None, ..Default::default() }
         });
         CreateTopicsResponse { topics: topics.collect(), ..Default::default() }
-    }
-
-    fn released_form(&self, _version: i16) -> Option<Operation> {
-        Some(released::create_topics(self))
     }
 }
 
@@ -141,9 +128,9 @@ impl Forwarded for DeleteTopicsRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, version: i16, results: Results<'_>) -> DeleteTopicsResponse {
-        let responses = released::topics_to_delete(self, version).into_iter().zip(results).map(|(topic, result)| {
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> DeleteTopicsResponse {
+        let responses = topics_to_delete(self).into_iter().map(|topic| {
+            let (error_code, error_message) = why.fields();
             DeletableTopicResult { name: topic.name, topic_id: topic.topic_id, error_code, error_message }
         });
         DeleteTopicsResponse { responses: responses.collect(), ..Default::default() }
@@ -156,11 +143,7 @@ impl Forwarded for DeleteTopicsRequest {
         let code = if is_known { ErrorCode::TopicDeletionDisabled } else { ErrorCode::InvalidRequest };
         (!ctx.state.config().delete_topic)
             .then(|| Outcome::of(code, "Topic deletion is disabled (delete.topic.enable=false)."))
-            .or_else(|| schemas_topic::check_topic_deletion(ctx, &released::topics_to_delete(self, version), code))
-    }
-
-    fn released_form(&self, version: i16) -> Option<Operation> {
-        Some(released::delete_topics(self, version))
+            .or_else(|| schemas_topic::check_topic_deletion(ctx, &topics_to_delete(self), code))
     }
 }
 
@@ -180,9 +163,9 @@ impl Forwarded for CreatePartitionsRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> CreatePartitionsResponse {
-        let results = self.topics.iter().zip(results).map(|(topic, result)| {
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> CreatePartitionsResponse {
+        let results = self.topics.iter().map(|topic| {
+            let (error_code, error_message) = why.fields();
             CreatePartitionsTopicResult { name: topic.name.clone(), error_code, error_message }
         });
         CreatePartitionsResponse { results: results.collect(), ..Default::default() }
@@ -191,10 +174,6 @@ impl Forwarded for CreatePartitionsRequest {
     fn forbidden(&self, ctx: &Context<impl Node>, _version: i16) -> Option<Outcome> {
         schemas_topic::rejected_partitions(ctx, self)
     }
-
-    fn released_form(&self, _version: i16) -> Option<Operation> {
-        Some(released::create_partitions(self))
-    }
 }
 
 impl Forwarded for AlterConfigsRequest {
@@ -202,9 +181,9 @@ impl Forwarded for AlterConfigsRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterConfigsResponse {
-        let responses = self.resources.iter().zip(results).map(|(resource, result)| {
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterConfigsResponse {
+        let responses = self.resources.iter().map(|resource| {
+            let (error_code, error_message) = why.fields();
             let resource_type = resource.resource_type;
             let resource_name = resource.resource_name.clone();
             replacing::AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
@@ -229,10 +208,6 @@ impl Forwarded for AlterConfigsRequest {
             .or_else(|| cordons::rejected(ctx, values))
             .or_else(|| stores::rejected(ctx, all))
     }
-
-    fn released_form(&self, _version: i16) -> Option<Operation> {
-        Some(released::alter_configs(self))
-    }
 }
 
 impl Forwarded for IncrementalAlterConfigsRequest {
@@ -240,9 +215,9 @@ impl Forwarded for IncrementalAlterConfigsRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> IncrementalAlterConfigsResponse {
-        let responses = self.resources.iter().zip(results).map(|(resource, result)| {
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> IncrementalAlterConfigsResponse {
+        let responses = self.resources.iter().map(|resource| {
+            let (error_code, error_message) = why.fields();
             let resource_type = resource.resource_type;
             let resource_name = resource.resource_name.clone();
             AlterConfigsResourceResponse { error_code, error_message, resource_type, resource_name }
@@ -274,10 +249,6 @@ impl Forwarded for IncrementalAlterConfigsRequest {
             .or_else(|| cordons::rejected(ctx, values))
             .or_else(|| stores::rejected(ctx, all))
     }
-
-    fn released_form(&self, _version: i16) -> Option<Operation> {
-        Some(released::incremental_alter_configs(self))
-    }
 }
 
 impl Forwarded for AlterClientQuotasRequest {
@@ -285,9 +256,9 @@ impl Forwarded for AlterClientQuotasRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterClientQuotasResponse {
-        let entries = self.entries.iter().zip(results).map(|(entry, result)| {
-            let (error_code, error_message) = outcome(result);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterClientQuotasResponse {
+        let entries = self.entries.iter().map(|entry| {
+            let (error_code, error_message) = why.fields();
             let parts = entry.entity.iter().cloned();
             let parts = parts.map(|part| EntityResult { entity_type: part.entity_type, entity_name: part.entity_name });
             EntryResult { error_code, error_message, entity: parts.collect() }
@@ -301,8 +272,8 @@ impl Forwarded for CreateAclsRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> CreateAclsResponse {
-        let results = results.take(self.creations.len()).map(outcome);
+    fn rejected(&self, _version: i16, why: &Outcome) -> CreateAclsResponse {
+        let results = self.creations.iter().map(|_| why.fields());
         let results = results.map(|(error_code, error_message)| AclCreationResult { error_code, error_message });
         CreateAclsResponse { results: results.collect(), ..Default::default() }
     }
@@ -313,8 +284,8 @@ impl Forwarded for DeleteAclsRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> DeleteAclsResponse {
-        let results = results.take(self.filters.len()).map(outcome);
+    fn rejected(&self, _version: i16, why: &Outcome) -> DeleteAclsResponse {
+        let results = self.filters.iter().map(|_| why.fields());
         let results = results.map(|(error_code, error_message)| DeleteAclsFilterResult {
             error_code,
             error_message,
@@ -329,8 +300,8 @@ impl Forwarded for UnregisterControllerRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> UnregisterControllerResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> UnregisterControllerResponse {
+        let (error_code, error_message) = why.fields();
         UnregisterControllerResponse { error_code, error_message, ..Default::default() }
     }
 }
@@ -340,8 +311,8 @@ impl Forwarded for AlterMaintenanceRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterMaintenanceResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterMaintenanceResponse {
+        let (error_code, error_message) = why.fields();
         AlterMaintenanceResponse { error_code, error_message, ..Default::default() }
     }
 
@@ -358,8 +329,8 @@ impl Forwarded for ElectLeadersRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, version: i16, results: Results<'_>) -> ElectLeadersResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, version: i16, why: &Outcome) -> ElectLeadersResponse {
+        let (error_code, error_message) = why.fields();
         let partition =
             |id: &i32| PartitionResult { partition_id: *id, error_code, error_message: error_message.clone() };
         let topics = self.topic_partitions.iter().flatten().map(|topic| ReplicaElectionResult {
@@ -380,8 +351,8 @@ impl Forwarded for UpdateFeaturesRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> UpdateFeaturesResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> UpdateFeaturesResponse {
+        let (error_code, error_message) = why.fields();
         let results = self.feature_updates.iter().map(|update| UpdatableFeatureResult {
             feature: update.feature.clone(),
             error_code,
@@ -401,8 +372,8 @@ impl Forwarded for AlterPartitionReassignmentsRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterPartitionReassignmentsResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterPartitionReassignmentsResponse {
+        let (error_code, error_message) = why.fields();
         // List every requested partition, because the Java client does not report the error otherwise.
         let partition = |wanted: &ReassignablePartition| ReassignablePartitionResponse {
             partition_index: wanted.partition_index,
@@ -423,8 +394,8 @@ impl Forwarded for AddRaftVoterRequest {
         self.timeout_ms
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AddRaftVoterResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AddRaftVoterResponse {
+        let (error_code, error_message) = why.fields();
         AddRaftVoterResponse { error_code, error_message, ..Default::default() }
     }
 }
@@ -434,8 +405,8 @@ impl Forwarded for RemoveRaftVoterRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> RemoveRaftVoterResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> RemoveRaftVoterResponse {
+        let (error_code, error_message) = why.fields();
         RemoveRaftVoterResponse { error_code, error_message, ..Default::default() }
     }
 }
@@ -445,8 +416,8 @@ impl Forwarded for UnregisterBrokerRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> UnregisterBrokerResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> UnregisterBrokerResponse {
+        let (error_code, error_message) = why.fields();
         UnregisterBrokerResponse { error_code, error_message, ..Default::default() }
     }
 }

@@ -14,19 +14,19 @@ use raftsman_protocol::messages::expire_delegation_token::{
 };
 use raftsman_protocol::messages::renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
-use super::forward::Forwarded;
-use super::forwarded::{Results, TIMEOUT_MS, next};
+use super::forward::{Forwarded, Outcome};
+use super::forwarded::TIMEOUT_MS;
 
 impl Forwarded for AlterUserScramCredentialsRequest {
     fn timeout_ms(&self) -> i32 {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: Results<'_>) -> AlterUserScramCredentialsResponse {
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterUserScramCredentialsResponse {
         let deleted = self.deletions.iter().map(|deletion| &deletion.name);
         let users: BTreeSet<_> = deleted.chain(self.upsertions.iter().map(|upsertion| &upsertion.name)).collect();
         let results = users.into_iter().map(|user| {
-            let (error_code, error_message) = next(results);
+            let (error_code, error_message) = why.fields();
             AlterUserScramCredentialsResult { user: user.clone(), error_code, error_message }
         });
         AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
@@ -40,8 +40,8 @@ macro_rules! token_requests {
                 TIMEOUT_MS
             }
 
-            fn build_response(&self, _version: i16, results: Results<'_>) -> $response {
-                $response { error_code: next(results).0, $($time: -1,)+ ..Default::default() }
+            fn rejected(&self, _version: i16, why: &Outcome) -> $response {
+                $response { error_code: why.fields().0, $($time: -1,)+ ..Default::default() }
             }
         }
     )+};

@@ -12,7 +12,6 @@ pub(super) mod incremental_alter_configs;
 pub(super) mod late_brokers;
 pub(super) mod list_config_resources;
 pub(super) mod list_partition_reassignments;
-mod released;
 mod schemas_topic;
 mod stores;
 pub(super) mod streams_topics;

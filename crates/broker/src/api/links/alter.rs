@@ -6,12 +6,11 @@ use std::collections::BTreeMap;
 use raftsman_link::{LinkError, SourceError};
 use raftsman_metadata::{LinkAction, NoteKind, features};
 use raftsman_protocol::messages::alter_link::{AlterLinkRequest, AlterLinkResponse, AlterNote};
-use raftsman_rpc::controller::OperationResult;
 use raftsman_types::ErrorCode;
 
 use super::describe::{HIDDEN, is_hidden};
-use crate::api::admin::forward::{Forwarded, forward};
-use crate::api::admin::forwarded::{TIMEOUT_MS, next};
+use crate::api::admin::forward::{Forwarded, Outcome, forward};
+use crate::api::admin::forwarded::TIMEOUT_MS;
 use crate::api::authorize::{Operation, Resource, rejectable};
 use crate::api::{CloseReason, Context};
 
@@ -24,8 +23,8 @@ impl Forwarded for AlterLinkRequest {
         TIMEOUT_MS
     }
 
-    fn build_response(&self, _version: i16, results: &mut dyn Iterator<Item = OperationResult>) -> AlterLinkResponse {
-        let (error_code, error_message) = next(results);
+    fn rejected(&self, _version: i16, why: &Outcome) -> AlterLinkResponse {
+        let (error_code, error_message) = why.fields();
         AlterLinkResponse { error_code, error_message, ..Default::default() }
     }
 }

@@ -2,12 +2,9 @@
 //! to the active controller, which checks their permissions.
 
 use std::collections::BTreeSet;
-use std::iter::repeat;
 use std::sync::Arc;
 
 use raftsman_metadata::DelegationToken;
-use raftsman_protocol::ApiKey;
-use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_delegation_token::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse,
 };
@@ -19,11 +16,11 @@ use raftsman_protocol::messages::expire_delegation_token::{
     ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,
 };
 use raftsman_protocol::messages::renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
-use raftsman_rpc::controller::OperationResult;
+use raftsman_protocol::{ApiKey, Str};
 use raftsman_sasl::{TokenKey, token_digest};
 use raftsman_types::ErrorCode;
 
-use crate::api::admin::forward::{Forwarded, forward};
+use crate::api::admin::forward::{Forwarded, Outcome, forward};
 use crate::api::authorize::{Operation, Resource};
 use crate::api::{CloseReason, Context, Node};
 
@@ -60,8 +57,7 @@ async fn change<R: Forwarded>(ctx: &Context<impl Node>, request: R, version: i16
     if requester(ctx).is_some() && !loses_groups {
         return forward(ctx, request, version).await;
     }
-    let error_code = ErrorCode::DelegationTokenRequestNotAllowed.code().into();
-    Ok(request.build_response(version, &mut repeat(OperationResult { error_code, ..Default::default() })))
+    Ok(request.rejected(version, &Outcome::of(ErrorCode::DelegationTokenRequestNotAllowed, "")))
 }
 
 /// Lists the tokens whose owner, requester or renewer is the caller, and those that ACLs let the caller describe. The

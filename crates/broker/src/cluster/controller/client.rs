@@ -10,15 +10,15 @@ use raftsman_net::Security;
 use raftsman_net::overload::extend;
 use raftsman_rpc::controller::controller_client::ControllerClient as Rpc;
 use raftsman_rpc::controller::{
-    AdministerReply, AdministerRequest, AllocateProducerIdsRequest, AlterPartitionReply, AlterPartitionRequest,
-    AlterRemoteLogsReply, AlterRemoteLogsRequest, AssignDirectoriesRequest, CheckDeletionReply, CheckDeletionRequest,
-    CreateTopics, DescribeQuorumReply, DescribeQuorumRequest, ForwardReply, ForwardRequest, RegisterBrokerReply,
-    RegisterBrokerRequest, ReportRemovalsRequest, ReportUnreachableRequest, Sender, administer_request,
+    AllocateProducerIdsRequest, AlterPartitionReply, AlterPartitionRequest, AlterRemoteLogsReply,
+    AlterRemoteLogsRequest, AssignDirectoriesRequest, CheckDeletionReply, CheckDeletionRequest, DescribeQuorumReply,
+    DescribeQuorumRequest, ForwardReply, ForwardRequest, RegisterBrokerReply, RegisterBrokerRequest,
+    ReportRemovalsRequest, ReportUnreachableRequest, Sender,
 };
 use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, suspensions_to_pb};
 use raftsman_types::{BrokerId, ErrorCode, WallTime};
 use tonic::transport::Channel;
-use tonic::{Code, Response, Status};
+use tonic::{Response, Status};
 
 use super::ControllerError;
 use super::channels::{AttemptError, Purpose};
@@ -59,16 +59,6 @@ enum Repeat {
     /// outcome unknown. It therefore uses a `Purpose::Forwarding` connection, which keeps waiting for a slow
     /// controller.
     Forwarded,
-}
-
-/// The result of a forwarded request.
-#[derive(Debug)]
-pub(crate) enum ForwardOutcome {
-    Response(ForwardReply),
-    /// The response of an older controller, which received the request in the `Administer` format.
-    Released(AdministerReply),
-    /// The active controller runs an older release that does not support this request.
-    NotServed,
 }
 
 impl ControllerClient {
@@ -221,14 +211,13 @@ impl ControllerClient {
     }
 
     /// Sends the active controller this broker's wall-clock time, the time that it expects, and its reasons for
-    /// suspending data deletion. Returns the response, or `None` if the controller runs release 0.2.0, which lacks this
-    /// request.
+    /// suspending data deletion.
     pub(crate) async fn check_deletion(
         &self,
         suspensions: Suspensions,
         expected_time: impl Fn() -> Option<WallTime> + Send + Sync + 'static,
         timeout: Duration,
-    ) -> Result<Option<CheckDeletionReply>, ControllerError> {
+    ) -> Result<CheckDeletionReply, ControllerError> {
         let sender = Some(self.sender());
         let suspensions = suspensions_to_pb(&suspensions);
         self.call(timeout, Repeat::Idempotent, move |mut rpc| {
@@ -238,16 +227,7 @@ impl ControllerClient {
                 suspensions: suspensions.clone(),
                 expected_time_ms: expected_time().map(|time| time.0),
             };
-            async move {
-                match rpc.check_deletion(request).await {
-                    Err(status) if status.code() == Code::Unimplemented => {
-                        let quorum = rpc.describe_quorum(DescribeQuorumRequest {}).await?.into_inner();
-                        let is_active = quorum.active_controller == Some(quorum.node_id);
-                        if is_active { Ok(Response::new(None)) } else { Err(not_active(&quorum)) }
-                    }
-                    reply => Ok(reply?.map(Some)),
-                }
-            }
+            async move { rpc.check_deletion(request).await }
         })
         .await
     }
@@ -270,8 +250,7 @@ impl ControllerClient {
         }));
     }
 
-    /// Forwards a client's request to the active controller, after filling in the sender and the timeout. `released`,
-    /// if given, is the same request in the format that older controllers understand.
+    /// Forwards a client's request to the active controller, after filling in the sender and the timeout.
     ///
     /// # Errors
     /// [`ControllerError::Definite`] if nothing was changed, [`ControllerError::Unknown`] if the change may have been
@@ -279,36 +258,14 @@ impl ControllerClient {
     pub(crate) async fn forward(
         &self,
         request: ForwardRequest,
-        released: Option<administer_request::Operation>,
         timeout: Duration,
-    ) -> Result<ForwardOutcome, ControllerError> {
+    ) -> Result<ForwardReply, ControllerError> {
         let sender = Some(self.sender());
         let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
-        let has_released_form = released.is_some();
-        // Older controllers accept only `Administer` requests. If this request has no such form, send them an empty
-        // CreateTopics instead. It changes nothing, but its response shows whether the controller is the active one.
-        let operation =
-            released.unwrap_or_else(|| administer_request::Operation::CreateTopics(CreateTopics::default()));
-        let released = AdministerRequest { sender: sender.clone(), timeout_ms, operation: Some(operation) };
         let request = ForwardRequest { sender, timeout_ms, ..request };
         self.call(timeout, Repeat::Forwarded, move |mut rpc| {
             let request = request.clone();
-            let released = released.clone();
-            async move {
-                match rpc.forward(request).await {
-                    Ok(reply) => Ok(reply.map(ForwardOutcome::Response)),
-                    // An older controller lacks the `Forward` method, so it has not executed the request. It is
-                    // therefore safe to send the request again through `Administer`.
-                    Err(status) if status.code() == Code::Unimplemented => {
-                        let reply = rpc.administer(released).await?;
-                        let served = |reply| {
-                            if has_released_form { ForwardOutcome::Released(reply) } else { ForwardOutcome::NotServed }
-                        };
-                        Ok(reply.map(served))
-                    }
-                    Err(status) => Err(status),
-                }
-            }
+            async move { rpc.forward(request).await }
         })
         .await
     }

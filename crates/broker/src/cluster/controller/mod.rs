@@ -11,7 +11,6 @@ mod timers;
 
 pub(super) use channels::{AttemptError, Purpose};
 pub use client::ControllerClient;
-pub(crate) use client::ForwardOutcome;
 pub use error::ControllerError;
 pub use producer_ids::ProducerIds;
 pub(super) use search::{Controllers, classify};

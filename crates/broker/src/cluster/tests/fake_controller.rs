@@ -27,10 +27,6 @@ pub(super) struct Script {
     pub(super) feeds: Vec<Vec<MetadataUpdate>>,
     /// The response to forwarded requests; with `None`, the controller never responds.
     pub(super) forwarded: Option<ForwardReply>,
-    /// Whether the controller acts as an earlier version, which does not know `Forward`.
-    pub(super) is_earlier: bool,
-    /// The response to `Administer`; with `None`, the controller rejects the request.
-    pub(super) administered: Option<AdministerReply>,
     pub(super) registrations: Vec<RegisterBrokerRequest>,
     pub(super) heartbeats: Vec<BrokerHeartbeat>,
     pub(super) watches: Vec<WatchMetadataRequest>,
@@ -46,8 +42,6 @@ impl Default for Script {
             heartbeat: Some(BrokerHeartbeatReply::default()),
             feeds: Vec::new(),
             forwarded: None,
-            is_earlier: false,
-            administered: None,
             registrations: Vec::new(),
             heartbeats: Vec::new(),
             watches: Vec::new(),
@@ -188,9 +182,6 @@ impl Controller for Shared {
     }
 
     async fn forward(&self, _request: Request<ForwardRequest>) -> Reply<ForwardReply> {
-        if self.script.lock().is_earlier {
-            return Err(Status::unimplemented(""));
-        }
         self.check_active()?;
         let response = self.asked(|script| {
             script.forwards += 1;
@@ -199,14 +190,6 @@ impl Controller for Shared {
         match response {
             Some(reply) => Ok(Response::new(reply)),
             None => std::future::pending().await,
-        }
-    }
-
-    async fn administer(&self, _request: Request<AdministerRequest>) -> Reply<AdministerReply> {
-        self.check_active()?;
-        match self.script.lock().administered.clone() {
-            Some(reply) => Ok(Response::new(reply)),
-            None => Err(Status::invalid_argument("not in this test")),
         }
     }
 

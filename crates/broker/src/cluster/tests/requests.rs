@@ -2,14 +2,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::runtime::Handle;
-use raftsman_rpc::controller::administer_request::Operation;
-use raftsman_rpc::controller::{AdministerReply, CreateTopics, ForwardReply, ForwardRequest};
+use raftsman_rpc::controller::{ForwardReply, ForwardRequest};
 use raftsman_types::{BrokerId, IncarnationId, ProducerId};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::fake_controller::{FakeController, Script};
 use crate::cluster::controller::{AttemptError, Controllers, Purpose};
-use crate::cluster::{BrokerStatus, ControllerClient, ControllerError, ForwardOutcome, ProducerIds};
+use crate::cluster::{BrokerStatus, ControllerClient, ControllerError, ProducerIds};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -27,10 +26,7 @@ pub(super) fn client(endpoints: Vec<(String, u16)>) -> ControllerClient {
 
 /// Forwards a request and returns the metadata version of the response.
 async fn forward(client: &ControllerClient, timeout: Duration) -> Result<u64, ControllerError> {
-    match client.forward(ForwardRequest::default(), None, timeout).await? {
-        ForwardOutcome::Response(reply) => Ok(reply.version),
-        other => panic!("not the answer of a controller of this version: {other:?}"),
-    }
+    Ok(client.forward(ForwardRequest::default(), timeout).await?.version)
 }
 
 fn responding() -> Script {
@@ -108,23 +104,6 @@ async fn a_forwarded_request_stops_waiting_when_another_controller_is_active() {
     });
     assert!(matches!(&outcome, Err(ControllerError::Unknown(why)) if why.contains("become active")), "{outcome:?}");
     assert_eq!(successor.script(|script| script.forwards), 0);
-}
-
-#[tokio::test]
-async fn controllers_of_earlier_versions_are_given_what_they_know() {
-    let administered = Some(AdministerReply { version: 8, ..Default::default() });
-    let earlier = || Script { is_earlier: true, administered: administered.clone(), ..Script::default() };
-    let active = FakeController::start(earlier());
-    let hint = Some(active.address.to_string());
-    let passive = FakeController::start(Script { active: false, hint, ..earlier() });
-    let client = client(vec![passive.endpoint()]);
-    let operation = Some(Operation::CreateTopics(CreateTopics::default()));
-    let outcome = client.forward(ForwardRequest::default(), operation, LONG).await.unwrap();
-    assert!(matches!(&outcome, ForwardOutcome::Released(reply) if reply.version == 8), "{outcome:?}");
-    let outcome = client.forward(ForwardRequest::default(), None, LONG).await.unwrap();
-    assert!(matches!(outcome, ForwardOutcome::NotServed), "{outcome:?}");
-    active.script(|script| *script = responding());
-    assert_eq!(forward(&client, LONG).await, Ok(9), "it was upgraded");
 }
 
 #[tokio::test]

@@ -137,22 +137,6 @@ fn conventions_apply_to_nodes_that_began_with_them() {
 }
 
 #[test]
-fn only_an_older_node_without_an_address_keeps_advertising_localhost() {
-    let older = "node /var/lib/raftsman 0.4";
-    check(&[
-        (&[older], &["export KAFKA_ADVERTISED_HOST_NAME=localhost"]),
-        (&["node /var/lib/raftsman 0.2"], &["export KAFKA_ADVERTISED_HOST_NAME=localhost"]),
-        (&["node /var/lib/raftsman"], &["!localhost"]),
-        (&[older, "KAFKA_LISTENERS=PLAINTEXT://kafka:9092"], &["!localhost"]),
-        (&[older, "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1"], &["!localhost"]),
-        (
-            &[older, "KAFKA_LISTENERS=A://:1,CONTROLLER://:2,B://0.0.0.0:3,C://kafka:4"],
-            &["export KAFKA_ADVERTISED_LISTENERS=A://localhost:1,B://localhost:3\n"],
-        ),
-    ]);
-}
-
-#[test]
 fn topics_are_created_through_a_plaintext_listener() {
     let topics = "KAFKA_CREATE_TOPICS=a:1:1";
     let map = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,A:SSL,B:PLAINTEXT";

@@ -21,9 +21,6 @@ use self::modules::ModuleOptions;
 use self::values::{CredentialValues, ListenerValues};
 use crate::input::{ConfigError, Settings};
 
-/// Log filters refer to this name.
-const LOGGER: &str = "raftsman_server::config::listeners::sasl";
-
 /// The prefix of options that name a user and hold the password.
 const USER_PREFIX: &str = "user_";
 
@@ -81,14 +78,11 @@ pub(crate) fn sasl_settings(
     };
     let enabled = enabled_mechanisms(whole, own)?;
     for &mechanism in &enabled {
-        // Earlier releases supported only PLAIN, and started regardless of the other enabled mechanisms.
+        // The clients of PLAIN do not depend on an identity provider, so its outage does not prevent the start.
         let is_required = mechanism == Mechanism::Plain
             || !enabled.contains(&Mechanism::Plain)
             || own.is_some_and(|own| own.mechanism() == mechanism);
-        match offer(&mut sasl, of(mechanism), is_required, enabled.len() == 1) {
-            Err(why) if !is_required => tracing::warn!(target: LOGGER, "{mechanism} is not offered: {why}"),
-            offered => offered?,
-        }
+        offer(&mut sasl, of(mechanism), is_required, enabled.len() == 1)?;
     }
     if sasl.token_rules.is_some() && max_receive_bytes.is_none() {
         // Tokens that list a user's groups can be large.
@@ -151,7 +145,7 @@ pub fn is_generated(auth: &SaslCredentials) -> bool {
     auth.user_name().is_some_and(|name| *name == GENERATED.0)
 }
 
-/// Adds a mechanism to `sasl`, which stays unchanged on error.
+/// Adds a mechanism to `sasl`.
 fn offer(
     sasl: &mut SaslSettings,
     values: ListenerValues<'_>,
@@ -167,7 +161,7 @@ fn offer(
             let generated = own.is_some_and(is_generated).then(|| GENERATED.clone());
             match plain_users(listener, module) {
                 Err(why) if !is_only && (own.is_none() || generated.is_some()) => {
-                    tracing::warn!(target: LOGGER, "{why}")
+                    tracing::warn!("{why}")
                 }
                 users => sasl.users = users?,
             }
@@ -179,7 +173,6 @@ fn offer(
             let (rules, keys) = checks.map_err(|why| of_listener(listener, &why))?;
             if keys.is_none() {
                 tracing::warn!(
-                    target: LOGGER,
                     "listener {listener} accepts unsecured OAuth tokens: any client can authenticate as any user"
                 );
             }
@@ -215,7 +208,7 @@ fn enabled_mechanisms(
         return Err(of_listener(listener, &format!("nodes authenticate there with {own}, so add it to {key}")));
     }
     for why in unsupported {
-        tracing::warn!(target: LOGGER, "listener {listener}: {why}, although {key} has it");
+        tracing::warn!("listener {listener}: {why}, although {key} has it");
     }
     Ok(enabled)
 }
@@ -251,7 +244,7 @@ pub fn auth(settings: &Settings, listener: &str, traffic: NodeTraffic) -> Result
     let values = ListenerValues { settings, listener, mechanism: Mechanism::from_name(name).ok_or_else(allowed)? };
     let mut module = ModuleOptions::of_listener(values)?;
     if traffic == NodeTraffic::SingleNode && values.mechanism != Mechanism::OauthBearer && module.lacks_credentials() {
-        tracing::warn!(target: LOGGER, "{} has no username and password: set them before you add a broker", module.place);
+        tracing::warn!("{} has no username and password: set them before you add a broker", module.place);
         let (name, password) = GENERATED.clone();
         module.options = Some([("username".to_owned(), name), ("password".to_owned(), password)].into());
     }

@@ -30,19 +30,6 @@ impl Members {
         }
     }
 
-    /// Logs an error if a controller that `raftsman quorum reform` excluded from this quorum is still running.
-    pub(super) fn log_former_members(&self, log: &mut WaitLog, elapsed: Duration) {
-        let named: Vec<String> = self.verification.former_members().iter().map(name).collect();
-        if let Some(named) = log.due((!named.is_empty()).then(|| named.join(", ")), elapsed) {
-            tracing::error!(
-                "former voters of this re-formed quorum are running with their old metadata: {named}. Their release \
-                 cannot detect that, so they can form a second quorum, and records written to it will be lost. Stop \
-                 them, upgrade them or move their data away, and then restart all brokers, including this node. Keep \
-                 that data, which may have the only copy of some records"
-            );
-        }
-    }
-
     /// Returns the configured controllers that should be voters but are not, with their addresses. The result is empty
     /// unless this controller is both the leader and a voter, because only the configuration of such a controller
     /// decides who the voters are.
@@ -57,7 +44,6 @@ impl Members {
         let mut absent = self.node.address_book.initial_voters().clone();
         absent.retain(|id, _| members(*id).next().is_none());
         absent.extend(self.in_other_clusters.lock().clone());
-        absent.extend(self.verification.former_members().iter().map(|it| (it.node.node_id, it.address.clone())));
         absent.extend(self.node.address_book.listed());
         absent.retain(|id, _| !is_voter(*id));
         absent

@@ -25,11 +25,9 @@ impl Members {
     pub async fn keep_verifying(self: Arc<Members>) {
         let mut log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
         let started = Instant::now();
-        let mut former_log = WaitLog::repeating(Duration::ZERO, LOG_INTERVAL);
         loop {
             let responses = self.verification.verify().await;
             self.detect_other_clusters(&responses, &mut log, started.elapsed());
-            self.log_former_members(&mut former_log, started.elapsed());
             let earliest = Instant::now() + extend(MIN_PAUSE);
             let due = match self.verification.participation() {
                 Participation::Full if self.verification.has_leader() => next_tick(earliest, INTERVAL),

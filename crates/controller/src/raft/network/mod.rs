@@ -11,7 +11,9 @@ pub(super) mod snapshot_receiver;
 use std::sync::Arc;
 use std::time::Duration;
 
+use address_book::AddressBook;
 use bytes::Bytes;
+use contacts::Contacts;
 use openraft::OptionalSend;
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetworkFactory, RaftNetworkV2};
@@ -19,6 +21,7 @@ use openraft::raft::{
     AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
+use peers::Peers;
 use prost::Message;
 use raftsman_env::random::random;
 use raftsman_env::time::timeout;
@@ -36,9 +39,6 @@ use crate::raft::types::convert::{
     vote_request_to_pb, vote_to_pb,
 };
 use crate::raft::types::{QuorumNode, RaftId, Snapshot, TypeConfig, Vote, vote_after};
-use address_book::AddressBook;
-use contacts::Contacts;
-use peers::Peers;
 
 /// The pause before an unreachable member is tried again.
 const RETRY: Duration = Duration::from_millis(50);
@@ -203,14 +203,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
 
     async fn pre_vote(&mut self, rpc: VoteRequest<TypeConfig>, _: RPCOption) -> RpcResult<VoteResponse<TypeConfig>> {
         let request = vote_request_to_pb(&rpc, self.envelope());
-        let reply = self.call(&self.shared.peers, |mut client| async move {
-            let granted = pb::VoteReply { vote: request.vote, granted: true, last_log_id: None };
-            match client.pre_vote(request).await {
-                // A voter of an earlier release can only be asked in a real election.
-                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(granted)),
-                reply => reply,
-            }
-        });
+        let reply = self.call(&self.shared.peers, |mut client| async move { client.pre_vote(request).await });
         Ok(vote_reply_from_pb(&reply.await.map_err(unreachable)?).map_err(unreachable)?)
     }
 

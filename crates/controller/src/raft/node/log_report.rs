@@ -40,11 +40,6 @@ impl From<&pb::LogReport> for LogReport {
 }
 
 impl LogReport {
-    /// Whether the member has sent a log report. Release 0.2.0 sends none, which leaves all fields at their defaults.
-    pub fn is_known(&self) -> bool {
-        self.process_id != 0
-    }
-
     pub fn has_member(&self, id: RaftId) -> bool {
         self.voters.contains(&id) || self.learners.contains(&id)
     }

@@ -17,8 +17,7 @@ use std::time::Duration;
 use openraft::raft::VoteRequest;
 use raftsman_env::random::random;
 use raftsman_env::sync::Mutex;
-use raftsman_env::time::Instant;
-use raftsman_env::time::system_time;
+use raftsman_env::time::{Instant, system_time};
 use raftsman_rpc::raft::{Checkpoint, Comparison};
 use raftsman_types::WallTime;
 use tokio::sync::{Notify, watch};
@@ -49,8 +48,6 @@ pub(crate) struct Verification {
     /// Whether this node is missing from the leader's `controller.quorum.voters`. If so, the leader will not make it a
     /// voter.
     is_unlisted: AtomicBool,
-    /// The controllers that `raftsman quorum reform` excluded from this quorum, but that are still running.
-    former_members: Mutex<Vec<Description>>,
     /// Triggers a log comparison with the other controllers. Notified when another controller has committed entries
     /// that this controller lacks.
     is_due: Notify,
@@ -66,20 +63,15 @@ impl Verification {
         let is_new = node.identity.binding().is_none();
         Verification {
             node,
-            process_id: random::<u64>().max(1),
+            process_id: random(),
             last_checkpoint: Mutex::default(),
             participation: watch::Sender::new(is_new.then_some(Participation::Full)),
             leader_heard: Mutex::default(),
             majority_since: OnceLock::new(),
             is_unlisted: AtomicBool::new(false),
-            former_members: Mutex::default(),
             is_due: Notify::new(),
             leader_known_to: watch::Sender::new(None),
         }
-    }
-
-    pub(super) fn former_members(&self) -> Vec<Description> {
-        self.former_members.lock().clone()
     }
 
     pub(super) fn watch_informed_peer(&self) -> watch::Receiver<Option<Description>> {
@@ -256,7 +248,6 @@ impl Verification {
                 return Ok(Vec::new());
             }
         };
-        *self.former_members.lock() = own.former_members(&responses).into_iter().cloned().collect();
         if let Some(leader) = peers.iter().find(|it| it.leader.as_ref().is_some_and(|(id, _)| *id == it.raft_id)) {
             self.is_unlisted.store(!leader.listed.contains(&own.node_id), Ordering::Relaxed);
         }

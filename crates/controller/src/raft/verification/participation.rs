@@ -67,13 +67,6 @@ pub(super) struct Own<'a> {
     pub participation: Participation,
 }
 
-fn claims_leadership(peer: &Description) -> bool {
-    if peer.log.is_known() {
-        return peer.log.leads;
-    }
-    peer.leader.as_ref().is_some_and(|(id, _)| *id == peer.raft_id)
-}
-
 impl Own<'_> {
     /// Selects the responses of the other members that share this controller's log history. Returns an error if a
     /// response shows that this controller must stop.
@@ -135,8 +128,7 @@ impl Own<'_> {
             return Participation::Replaced;
         }
         if is_outdated {
-            let known: Vec<_> = peers.iter().copied().filter(|peer| peer.log.is_known()).collect();
-            let all_respond = self.all_respond(newest, &known);
+            let all_respond = self.all_respond(newest, peers);
             return Participation::Outdated { newest: newest.last_log_id.filter(|_| all_respond) };
         }
         let is_voter = self.log.voters.contains(&self.raft_id);
@@ -154,7 +146,7 @@ impl Own<'_> {
         }
         // Start no election if a peer is the leader. That leader is about to contact this controller, and an election
         // would only depose it.
-        if peers.iter().any(|peer| claims_leadership(peer)) {
+        if peers.iter().any(|peer| peer.log.leads) {
             return false;
         }
         // Give absent voters time to start. An absent voter may be the only one that can show that another voter's log
@@ -176,18 +168,5 @@ impl Own<'_> {
             let node_id = self.membership.get_node(voter).map(|node| node.node_id);
             running.clone().any(|(id, node)| id == *voter || (Some(node) == node_id && log.has_member(id)))
         })
-    }
-
-    /// Returns the running controllers on release 0.2.0 that `raftsman quorum reform` excluded from this quorum. Later
-    /// releases detect their exclusion and stop, but 0.2.0 does not.
-    pub fn former_members<'a>(&self, responses: &'a [Description]) -> Vec<&'a Description> {
-        let is_former = |other: &&Description| {
-            let mut ids = other.leader.iter().map(|(id, _)| *id).chain([other.raft_id]);
-            other.is_member()
-                && other.cluster_id.as_deref() == self.cluster_id
-                && !other.log.is_known()
-                && !ids.any(|id| self.log.has_member(id))
-        };
-        responses.iter().filter(|_| self.log.reformed_at_ms > 0 && self.has_leader).filter(is_former).collect()
     }
 }

@@ -113,21 +113,6 @@ fn a_joint_membership_does_not_wait_for_a_replaced_id() {
 }
 
 #[test]
-fn former_members_that_cannot_stop_themselves_are_found() {
-    let released = |id, leader| Description {
-        leader: Some((leader, node(leader))),
-        ..peer(id, 0, |log| *log = LogReport::default())
-    };
-    let foreign = Description { cluster_id: Some("other".to_owned()), ..released(4, 4) };
-    let responses = [released(2, 3), released(13, 1), peer(3, 10, |_| ()), foreign];
-    for (reformed_at_ms, expected) in [(9, &[2][..]), (0, &[])] {
-        let log = LogReport { reformed_at_ms, voters: [1].into(), ..log(1, 10) };
-        let former = Own { has_leader: true, log, ..own() }.former_members(&responses);
-        assert_eq!(former.iter().map(|it| it.raft_id).collect::<Vec<_>>(), expected);
-    }
-}
-
-#[test]
 fn an_established_controller_outlasts_clones_and_former_members() {
     let log = LogReport { reformed_at_ms: 9, voters: [1].into(), ..log(1, 10) };
     let own = Own { participation: Full, has_leader: true, log, membership: membership(&[&[1]], &[]), ..own() };

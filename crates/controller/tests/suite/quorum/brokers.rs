@@ -2,9 +2,12 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use raftsman_metadata::{MetadataEntry, MetadataImage, MetadataRecord, features};
-use raftsman_rpc::controller as pb;
+use raftsman_protocol::messages::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
+};
+use raftsman_protocol::{ApiKey, Message, Reader, Str, Writer};
 use raftsman_rpc::controller::controller_client::ControllerClient;
-use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, features_to_pb, metadata};
+use raftsman_rpc::{ACTIVE_CONTROLLER_KEY, controller as pb, features_to_pb, metadata};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
@@ -50,20 +53,28 @@ pub async fn create_topic_of(
     name: &str,
     partitions: i32,
 ) {
-    let assignments =
-        (0..partitions).map(|partition| pb::ReplicaAssignment { partition, broker_ids: vec![broker] }).collect();
-    let topic =
-        pb::NewTopic { name: name.into(), partition_count: -1, replication_factor: -1, assignments, configs: vec![] };
-    let request = pb::AdministerRequest {
+    let assignment = |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![broker] };
+    let topic = CreatableTopic {
+        name: Str::copy_from(name),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: (0..partitions).map(assignment).collect(),
+        configs: Vec::new(),
+    };
+    let mut body = Writer::new();
+    CreateTopicsRequest { topics: vec![topic], ..Default::default() }.encode(&mut body, 4).unwrap();
+    let request = pb::ForwardRequest {
         sender: Some(pb::Sender { cluster_id: String::new(), broker_id: broker, broker_epoch: epoch }),
         timeout_ms: 5000,
-        operation: Some(pb::administer_request::Operation::CreateTopics(pb::CreateTopics {
-            topics: vec![topic],
-            validate_only: false,
-        })),
+        api_key: ApiKey::CreateTopics.code().into(),
+        api_version: 4,
+        body: body.into_bytes(),
+        principal: "Node".to_owned(),
+        ..Default::default()
     };
-    let reply = client.administer(request).await.unwrap().into_inner();
-    assert_eq!(reply.results[0].error_code, 0, "{}", reply.results[0].error_message);
+    let reply = client.forward(request).await.unwrap().into_inner();
+    let response = CreateTopicsResponse::decode(&mut Reader::for_response(reply.body), 4).unwrap();
+    assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
 }
 
 /// Replicates the metadata until it reaches `version`, and returns the image.
