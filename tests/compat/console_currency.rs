@@ -52,10 +52,10 @@ fn exported_text_stays_text_in_a_spreadsheet() {
     ];
     let note = |text: &&'static str| ProducerRecord {
         key: Some("0042".into()),
-        ..record("orders", None, format!(r#"{{"note":"{text}","n":-1.50,"id":9007199254740993}}"#).as_bytes())
+        ..record("orders", None, format!(r#"{{"note":"{text}","n":-1.50,"id":9007199254740993,"e":1e400}}"#).as_bytes())
     };
     produce(&side, texts.iter().map(note));
-    show(&mut browser, "/topics/orders?start=oldest&columns=note,n,id", &["That is all"]);
+    show(&mut browser, "/topics/orders?start=oldest&columns=note,n,id,e", &["That is all"]);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("orders.csv"), export(&mut browser, "orders", "csv")).unwrap();
 
@@ -67,7 +67,7 @@ fn exported_text_stays_text_in_a_spreadsheet() {
     assert!(calc.current_dir(directory.path()).status().unwrap().success());
     let seen = std::fs::read_to_string(directory.path().join("seen/orders.csv")).unwrap();
     let cells = Vec::from_iter(seen.lines().skip(1).map(|line| line.splitn(5, '\t').last().unwrap()));
-    assert_eq!(cells, texts.map(|text| format!("\"0042\"\t\"{text}\"\t-1.5\t\"9007199254740993\"")));
+    assert_eq!(cells, texts.map(|text| format!("\"0042\"\t\"{text}\"\t-1.5\t\"9007199254740993\"\t\"1e400\"")));
 }
 
 #[test]

@@ -128,6 +128,13 @@ fn a_dialog_names_what_it_deletes_and_spares_a_recreated_topic() {
     submit(browser, &[("Type the topic’s name to confirm", "orders")], "Delete");
     browser.wait_for("was recreated meanwhile");
     side.run("topics describe orders");
+
+    side.run("topics create late -p 1");
+    show(browser, "/topics/late/settings", &["Delete the topic"]);
+    browser.click("Delete the topic");
+    browser.wait_for("Its records and its settings");
+    produce(&side, [record("late", None, b"a")]);
+    browser.wait_for("Its records (");
 }
 
 #[test]

@@ -88,7 +88,9 @@ fn an_applied_queue_is_complete_without_a_worker() {
     assert!(!side.run("groups list").contains("orders"));
     submit(&side, [job(0)]);
     wait_for_numbers(&side, json!({ "ready": 1 }));
-    assert_has(&side.try_run("groups delete jobs").unwrap_err(), &["they would run again"]);
+    for command in ["groups delete jobs", "groups delete-offsets jobs --topic jobs"] {
+        assert_has(&side.try_run(command).unwrap_err(), &["they would run again"]);
+    }
     side.run("kafka-share-groups --delete --group jobs");
     assert_has(&side.run("queues list"), &["jobs jobs 0 1 0 dlq.jobs"]);
 }

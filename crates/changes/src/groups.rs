@@ -23,9 +23,11 @@ pub fn check_inactive(Group { described, .. }: &Group) -> Result<(), ChangeError
     Err(ChangeError::Rejected(format!("group {} is active; stop its members first: {clients}", described.group_id)))
 }
 
-/// Rejects deleting a group that an existing queue needs.
+/// Rejects deleting a group that an existing queue needs, or its offsets.
 pub async fn check_deletion(client: &Client, name: &str) -> Result<(), ChangeError> {
-    check_offset_deletion(client, name).await?;
+    if let Some(queue) = existing_queue(client, name, &[RECORD_SUFFIX, JOURNAL_SUFFIX]).await? {
+        return Err(needed(name, queue));
+    }
     if Kind::look_up(client, name).await? != Kind::Share {
         return Ok(());
     }
@@ -43,13 +45,6 @@ pub async fn check_deletion(client: &Client, name: &str) -> Result<(), ChangeErr
         )));
     }
     Ok(())
-}
-
-/// Rejects deleting the offsets of the groups in which an existing queue records its redrives.
-pub async fn check_offset_deletion(client: &Client, name: &str) -> Result<(), ChangeError> {
-    existing_queue(client, name, &[RECORD_SUFFIX, JOURNAL_SUFFIX])
-        .await?
-        .map_or(Ok(()), |queue| Err(needed(name, queue)))
 }
 
 /// Rejects resetting a queue's journal, whose offsets are no positions. Returns a sentence about the effect if the group

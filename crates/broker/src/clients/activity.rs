@@ -53,7 +53,7 @@ pub(crate) enum Direction {
     Read,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct TopicUse {
     pub id: TopicId,
     pub direction: Direction,
@@ -211,7 +211,7 @@ impl Activity {
         self.lowest_acks = lowest(self.lowest_acks, other.lowest_acks);
         self.has_untracked_topics |= other.has_untracked_topics;
         for topic in &other.topics {
-            if let Some(sum) = self.add_topic(*topic) {
+            if let Some(sum) = self.add_topic(TopicUse { reading: topic.reading.summary(), ..*topic }) {
                 sum.reading.add(&topic.reading);
             }
         }

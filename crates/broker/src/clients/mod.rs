@@ -34,7 +34,7 @@ use crate::peers::without_incarnation;
 pub(crate) const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// The memory for the activity of closed connections.
 const MAX_CLOSED_BYTES: usize = 2 << 20;
-/// How many connections may track more than a few topics, with 7 KiB each.
+/// How many connections may track more than a few topics, with 4 KiB each and their read positions.
 const MAX_WIDE_CONNECTIONS: usize = 512;
 /// A connection is idle if it has sent nothing but lookups for this long.
 const IDLE_AFTER: Duration = Duration::from_secs(10);

@@ -1,11 +1,9 @@
 //! How long a connection has been reading a topic without getting stuck.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftsman_types::{MonotonicTime, Offset};
-
-/// Partitions that share a slot hide each other's rewinds.
-const SLOTS: usize = 4;
 
 /// Where a fetch of one partition has begun.
 #[derive(Debug, Clone, Copy)]
@@ -15,7 +13,7 @@ pub(crate) struct FetchPosition {
     pub is_at_start: bool,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct ReadProgress {
     /// Whether a partition's first record has been read. In a sum, by every connection.
     pub is_from_start: bool,
@@ -23,12 +21,12 @@ pub(crate) struct ReadProgress {
     pub time: Duration,
     /// When records were first read, or when the reader was last seen stuck.
     since: Option<MonotonicTime>,
-    slots: [Option<Slot>; SLOTS],
+    /// Empty in a sum.
+    partitions: BTreeMap<i32, LastRead>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Slot {
-    partition: i32,
+struct LastRead {
     /// Where the last fetch that returned records began.
     offset: Offset,
     rewound_to: Option<Offset>,
@@ -40,17 +38,22 @@ impl ReadProgress {
     pub(super) fn on_fetch(&mut self, at: FetchPosition, has_records: bool, now: MonotonicTime) {
         if has_records {
             let FetchPosition { partition, offset, is_at_start } = at;
-            let slot = &mut self.slots[partition.unsigned_abs() as usize % SLOTS];
-            let earlier = slot.filter(|it| it.partition == partition);
+            let earlier = self.partitions.get(&partition);
             let is_rewind = earlier.is_some_and(|it| offset <= it.offset);
             let rewound_to = earlier.and_then(|it| it.rewound_to);
-            *slot = Some(Slot { partition, offset, rewound_to: if is_rewind { Some(offset) } else { rewound_to } });
+            let last = LastRead { offset, rewound_to: if is_rewind { Some(offset) } else { rewound_to } };
+            self.partitions.insert(partition, last);
             self.is_from_start |= is_at_start;
             if self.since.is_none() || (is_rewind && rewound_to == Some(offset)) {
                 self.since = Some(now);
             }
         }
         self.time = self.since.map_or(Duration::ZERO, |since| now.since(since));
+    }
+
+    /// What a sum keeps of this connection's progress.
+    pub(super) fn summary(&self) -> ReadProgress {
+        ReadProgress { is_from_start: self.is_from_start, time: self.time, ..ReadProgress::default() }
     }
 
     /// Adds the progress of another connection of the same client.
@@ -80,5 +83,15 @@ mod tests {
             }
             assert_eq!(progress.time.as_secs(), seconds, "{fetches:?}");
         }
+    }
+
+    #[test]
+    fn one_stuck_partition_is_seen_among_many_that_advance() {
+        let mut progress = ReadProgress::default();
+        for (second, partition) in (0..10).flat_map(|second| (0..500).map(move |partition| (second, partition))) {
+            let at = FetchPosition { partition, offset: if partition == 7 { 3 } else { second }, is_at_start: false };
+            progress.on_fetch(at, true, MonotonicTime::from_millis(second.unsigned_abs() * 1000));
+        }
+        assert_eq!(progress.time, Duration::ZERO);
     }
 }

@@ -58,7 +58,7 @@ fn a_connection_keeps_its_busiest_topics() {
     }
     assert!(activity.has_untracked_topics && activity.topics.iter().any(|it| it.id == TopicId(Uuid([7; 16]))));
     assert_eq!(activity.read.recent(at(1)), 255 + 999);
-    assert!(size_of::<Activity>() + activity.heap_bytes() < 8_000);
+    assert!(size_of::<Activity>() + activity.heap_bytes() < 4_500);
 }
 
 #[test]

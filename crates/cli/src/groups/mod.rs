@@ -9,7 +9,7 @@ use std::slice::from_ref;
 
 use clap::{Args, Subcommand};
 use history::history;
-use raftsman_changes::groups::{check_deletion, check_inactive, check_offset_deletion, find};
+use raftsman_changes::groups::{check_deletion, check_inactive, find};
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::dialog::{Format, confirm};
 use raftsman_cli_support::failure::Failure;
@@ -117,7 +117,7 @@ async fn perform(client: &Client, action: &Action, servers: &str, format: Format
         Action::History { group } => history(client, group, format).await,
         Action::Reset(arguments) => reset(client, arguments, servers, format).await,
         Action::DeleteOffsets { group: name, topic: topics, yes } => {
-            check_offset_deletion(client, name).await?;
+            check_deletion(client, name).await?;
             let group = existing(client, name).await?;
             if let Some(topic) = topics.iter().find(|topic| group.committed.keys().all(|at| *at.topic != ***topic)) {
                 return Err(Failure::Message(format!(

@@ -16,6 +16,8 @@ const LITERAL = /^[^";=\p{Cc}\u2028\u2029]{1,255}$/u;
 const EXACT_DIGITS = 15;
 // A number with more digits is no floating-point number, so each of them counts.
 const DOUBLE_DIGITS = 17;
+// Beyond this, a spreadsheet's number may overflow or become 0.
+const MAX_EXPONENT = 290;
 
 /** @param {string} text */
 const quoted = text => `"${text.replaceAll('"', '""')}"`;
@@ -34,7 +36,8 @@ export function textCell(text) {
 export function jsonCell(json) {
   if (json === 'null') return '';
   if (json.startsWith('"')) return textCell(JSON.parse(json));
-  const [, whole = '', fraction = ''] = json.match(/^-?0*(\d*)(?:\.(\d*?)0*)?$/) ?? [];
-  const isTooLong = whole.length > EXACT_DIGITS || (whole + fraction).replace(/^0+/, '').length > DOUBLE_DIGITS;
+  const [, whole = '', fraction = '', exponent = '0'] = json.match(/^-?0*(\d*)(?:\.(\d*?)0*)?(?:e([+-]?\d+))?$/i) ?? [];
+  const isTooLong = whole.length > EXACT_DIGITS || (whole + fraction).replace(/^0+/, '').length > DOUBLE_DIGITS
+    || Math.abs(Number(exponent)) > MAX_EXPONENT;
   return (isNumber(json) && !isTooLong) || json === 'true' || json === 'false' ? json : textCell(json);
 }

@@ -170,10 +170,12 @@ export const deleteTopic = (page, topic) => openForm(page, {
   verb: 'Delete',
   isDangerous: true,
   // The groups are only named, so a missing coordinator does not prevent the deletion.
-  preview: { load: (_, signal) => ask('groups', { topic: topic.name }, { signal }) },
-  fields: (values, /** @type {Readers | null} */ readers) => [
-    warning(`Its records${topic.bytes ? ` (${bytes(topic.bytes)})` : ''} and its settings are deleted. `,
-      readers ? readersText(readers) : 'Its groups are not known yet.'),
+  preview: {
+    load: (_, signal) => Promise.all([ask('topic', { name: topic.name }, { signal }), ask('groups', { topic: topic.name }, { signal })]),
+  },
+  fields: (values, /** @type {[Topic, Readers] | null} */ current) => [
+    warning(`Its records${current?.[0].bytes ? ` (${bytes(current[0].bytes)})` : ''} and its settings are deleted. `,
+      current ? readersText(current[1]) : 'Its size and its groups are not known yet.'),
     queueWarning(topic),
     h('p.soft', {}, topic.recoveryMs ? [h('code', {}, `raftsman topics undelete ${topic.name}`),
       ` can recover it within deleted.topic.retention.ms, which is ${duration(topic.recoveryMs)} on this node.`] : 'This cannot be undone.'),
