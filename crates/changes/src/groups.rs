@@ -41,7 +41,8 @@ pub async fn check_deletion(client: &Client, name: &str) -> Result<(), ChangeErr
     if is_queue {
         return Err(ChangeError::Rejected(format!(
             "the group {name} records which jobs of its queue are finished, and they would run again without it. \
-             `raftsman queues delete` deletes the queue"
+             `raftsman queues delete` deletes the queue, and `kafka-share-groups --delete-offsets` removes another \
+             topic from it"
         )));
     }
     Ok(())

@@ -61,7 +61,7 @@ fn the_survivor_of_two_lost_disks_continues_as_the_manual_says() {
     copy(&metadata, &before);
     assert_reform(survivor, &["--dry-run"], true, &["Voters to remove: 1, 2", "may be lost", "nothing was changed"]);
     execute(Command::new("diff").arg("-r").arg(metadata).arg(before)).expect("a dry run changes no file");
-    assert_reform(survivor, &[], true, &["Voters to remove: 1, 2", "node 3 is its only voter", "release 0.2.0"]);
+    assert_reform(survivor, &[], true, &["Voters to remove: 1, 2", "node 3 is its only voter"]);
     // An operator repeats a command that was interrupted.
     assert_reform(
         survivor,

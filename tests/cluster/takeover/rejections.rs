@@ -129,7 +129,7 @@ fn whatever_changes_who_can_connect_is_an_obstacle() {
         ("ssl.keystore.location", store("sha1.pem").as_str(), ["handshake with itself", "SHA-1"]),
         ("ssl.endpoint.identification.algorithm", "https", ["handshake with itself", "lacks the host"]),
         ("sasl.enabled.mechanisms", "GSSAPI,SCRAM-SHA-512", ["GSSAPI would not be offered", "Kerberos"]),
-        ("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER,SCRAM-SHA-512", ["OAUTHBEARER would not", "jwks.endpoint.url"]),
+        ("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER,SCRAM-SHA-512", ["listener PLAINTEXT", "jwks.endpoint.url"]),
         ("sasl.mechanism.inter.broker.protocol", "PLAIN", ["authenticate to itself", "no such user"]),
         ("sasl.jaas.config", &jaas("node", "replaced"), ["password of user node", "Kafka rejects"]),
         ("sasl.jaas.config", &jaas("deleted", "current"), ["password of user deleted", "Kafka rejects"]),

@@ -197,9 +197,7 @@ async fn write(
     let outcome = run.produce(inputs, &mut sender, &mut signals).await;
     run.progress.clear();
     let (written, outcome) = sender.finish(outcome).await;
-    if written > 0 || outcome.is_ok() || arguments.format.json {
-        run.report(written, arguments.format);
-    }
+    run.report(written, arguments.format);
     outcome
 }
 

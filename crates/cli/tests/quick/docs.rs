@@ -39,8 +39,7 @@ fn pages_and_sections_are_found_as_people_name_them() {
         ("Recovery lost-metadata", "## Lost metadata"),
         ("Lost metadata", "## Lost metadata"),
         ("security/tls", "# TLS"),
-        ("identity-provider", "# Single sign-on"),
-        ("scrubbing", "## Scrubbing"),
+        ("security/identity-provider", "# Single sign-on"),
         ("raftsmandiskfull", "### RaftsmanDiskFull"),
         ("--search not_enough_replicas", "raftsman docs "),
     ] {

@@ -106,7 +106,7 @@ impl Logins {
             true if self.relying_party.is_some() => "log in with single sign-on",
             true if !self.bearer_tokens.is_empty() => {
                 "this cluster has no users with passwords, so the console needs single sign-on or a client certificate, \
-                 and its API a bearer token: see `raftsman docs identity-provider`"
+                 and its API a bearer token: see `raftsman docs security/identity-provider`"
             }
             true => {
                 "this cluster has no users with passwords, so the console needs a client certificate: give it TLS with \

@@ -8,7 +8,7 @@ use raftsman_env::runtime::{Handle, boxed};
 use raftsman_protocol::ApiKey;
 use raftsman_rpc::controller::controller_server::{self, ControllerServer};
 use raftsman_rpc::{Authorized, ConvertError, MAX_CONTROLLER_REQUEST_BYTES, controller as pb};
-use raftsman_types::{BrokerId, Caller, ErrorCode};
+use raftsman_types::{BrokerId, ErrorCode};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -250,14 +250,13 @@ impl controller_server::Controller for ControllerService {
     }
 
     async fn forward(&self, request: Request<pb::ForwardRequest>) -> Result<Response<pb::ForwardReply>, Status> {
-        let (_, extensions, mut request) = request.into_parts();
+        let request = request.into_inner();
         self.check(request.sender.as_ref())?;
         if self.states.borrow().leads_in_term.is_none() {
             // Redirect before decoding, because the active controller may support more API versions.
             return Err(reply::not_active(self.leader_address().as_deref()));
         }
-        let peer = extensions.get::<Caller>().ok_or_else(|| Status::unauthenticated("the caller is not named"))?;
-        if let Err(error) = forwarded_caller::resolve_principal(&self.quorum.authorizer, peer, &mut request) {
+        if let Err(error) = forwarded_caller::check_authorizer(&self.quorum.authorizer, &request) {
             return Ok(Response::new(reply::not_forwarded(error)));
         }
         if let Some(response) = voters::change(&self.quorum, &request, limit(request.timeout_ms)).await? {

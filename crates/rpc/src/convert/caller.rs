@@ -61,10 +61,10 @@ mod tests {
     }
 
     #[test]
-    fn a_node_names_itself_and_one_of_an_earlier_release_need_not() {
+    fn a_node_must_name_itself() {
         let request = caller_to_pb(&Caller::NODE);
         assert_eq!(request.principal, "Node");
         assert_eq!(caller_from_pb(&request), Ok(Caller::NODE));
-        assert_eq!(caller_from_pb(&ForwardRequest::default()), Ok(Caller::NODE));
+        assert!(caller_from_pb(&ForwardRequest::default()).is_err());
     }
 }

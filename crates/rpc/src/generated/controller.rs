@@ -522,7 +522,7 @@ pub struct ForwardRequest {
     pub api_version: i32,
     #[prost(bytes = "bytes", tag = "5")]
     pub body: ::prost::bytes::Bytes,
-    /// The client's principal ("User:name"); "Node" or, earlier, empty if a node asks for itself.
+    /// The client's principal ("User:name"); "Node" if a node asks for itself.
     #[prost(string, tag = "6")]
     pub principal: ::prost::alloc::string::String,
     /// The name of the broker's listener that the client is connected to.

@@ -45,7 +45,7 @@ fn a_mistake_is_reported_without_the_passwords() {
 
 #[test]
 fn each_mechanism_has_its_own_settings_and_kerberos_is_left_out() {
-    let enabled = "sasl.enabled.mechanisms=GSSAPI,scram-sha-512,PLAIN,OAUTHBEARER,PLAIN\n";
+    let enabled = "sasl.enabled.mechanisms=GSSAPI,scram-sha-512,PLAIN,PLAIN\n";
     let lifetime = "listener.name.out.scram-sha-512.connections.max.reauth.ms=7\n";
     let sasl = listener(&[enabled, PLAIN, lifetime]).unwrap();
     let found: Vec<_> = sasl.mechanisms.iter().map(|(mechanism, lifetime)| (mechanism.name(), *lifetime)).collect();
@@ -107,10 +107,11 @@ fn oauth_needs_keys_an_issuer_and_an_audience_unless_they_are_waived() {
 }
 
 #[test]
-fn a_broken_mechanism_beside_plain_fails_at_startup_only_if_nodes_use_it() {
+fn beside_plain_only_unreachable_keys_that_nodes_do_not_need_are_tolerated() {
     let enabled = "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER,SCRAM-SHA-256\n";
     let scram = "listener.name.out.scram-sha-256.sasl.jaas.config=ScramLoginModule required password=\"hunter2\n";
-    assert_eq!(listener(&[enabled, PLAIN, scram, KEYS, ISSUER]).unwrap().mechanisms, [(Mechanism::Plain, None)]);
+    assert_rejected(listener(&[enabled, PLAIN, KEYS, ISSUER]), "expected.audience");
+    assert_rejected(listener(&[enabled, PLAIN, scram, KEYS, ISSUER, AUDIENCE]), "sasl.jaas.config");
     let no_keys = settings(&[enabled, PLAIN, KEYS, ISSUER, AUDIENCE]).unwrap();
     assert_eq!(sasl_server(&no_keys, "OUT", None).unwrap().mechanisms().count(), 3);
 

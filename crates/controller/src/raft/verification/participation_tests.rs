@@ -66,17 +66,14 @@ fn diverged(raft_id: RaftId, leads: bool) -> Description {
 
 #[test]
 fn a_starting_voter_decides_by_what_the_others_report() {
-    let released = |raft_id| peer(raft_id, 0, |log| *log = LogReport::default());
     let reformed = peer(4, 5, |log| (log.reformed_at_ms, log.voters) = (9, [4].into()));
     let foreign = Description { cluster_id: Some("other".to_owned()), ..witness(2, 20, 15) };
     for (what, responses, expected) in [
         ("alone", vec![peer(1, 10, |_| ())], Ok(Unverified)),
         ("only slow", vec![witness(2, 20, 10)], Ok(Full)),
-        ("beside release 0.2.0", vec![released(2)], Ok(Full)),
         ("beside a leader", vec![peer(2, 20, |log| log.leads = true)], Ok(Unverified)),
         ("beside another cluster", vec![foreign], Ok(Unverified)),
         ("rolled back", vec![witness(2, 20, 11)], Ok(Outdated { newest: None })),
-        ("one log is unknown", vec![witness(2, 20, 11), released(3)], Ok(Outdated { newest: None })),
         ("all restored", vec![witness(2, 20, 11), peer(3, 30, |_| ())], Ok(Outdated { newest: Some(entry(30)) })),
         ("replaced", vec![peer(2, 20, |log| log.voters = [2, 3, 4].into())], Ok(Replaced)),
         ("unknown to an older log", vec![peer(2, 5, |log| log.voters = [2, 3].into())], Ok(Full)),

@@ -87,6 +87,8 @@ async fn two_outdated_voters_elect_the_newest_log() {
 #[ignore = "slow"]
 async fn a_snapshot_does_not_replace_metadata_that_the_quorum_has_lost() {
     let mut quorum = Quorum::long_timeout(3).all_started().await;
+    // Activations get the time that tells them apart only once the cluster is formed.
+    change_metadata(&quorum, 3).await;
     quorum.nodes[..2].iter_mut().for_each(Node::stop);
     take_snapshot(&quorum.nodes[1]);
     quorum.start(1);
@@ -105,7 +107,8 @@ async fn a_snapshot_does_not_replace_metadata_that_the_quorum_has_lost() {
     quorum.timings = timings;
     quorum.start(2);
     let health = quorum.nodes[2].until("stopped", |h| h.failure.is_some() || h.metadata_version >= continued).await;
-    assert!(health.failure.is_some_and(|it| it.contains("has a different history")), "version {lost} was replaced");
+    let has_stopped = health.failure.as_ref().is_some_and(|it| it.contains("has a different history"));
+    assert!(has_stopped, "version {lost} was replaced: {health:?}");
 }
 
 /// All voters restart at new addresses. They must still elect a leader, although the membership has the old addresses
