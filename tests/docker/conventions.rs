@@ -1,4 +1,4 @@
-//! The variables of Debezium's image and of `confluent-local`, and the address that an older node advertises.
+//! The variables of Debezium's image and of `confluent-local`.
 
 use std::fs;
 
@@ -78,36 +78,4 @@ fn the_variables_neither_override_a_file_nor_drop_a_protection() {
     container.write("/my.properties", "broker.id=5\nprocess.roles=controller\nadvertised.host.name=mine\n");
     let command = ["KAFKA_REST_AUTHENTICATION_METHOD=BASIC", "/entrypoint.sh", "server", "/my.properties"];
     assert_not_translated(&assert_started(container.run(ROOT, &VARIABLES, &command), &[]));
-}
-
-#[test]
-#[ignore = "needs root"]
-fn only_an_older_node_without_an_address_keeps_advertising_localhost() {
-    for (mark, variable, expected) in [
-        (".image-rules", "KAFKA_LISTENERS=CONTROLLER://:9093,PLAINTEXT://:9092", true),
-        (".image-rules", "KAFKA_LISTENERS=PLAINTEXT://kafka:9092", false),
-        (".image-rules", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092", false),
-        (".image-rules", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093", false),
-        (".image-rules", "KAFKA_LISTENERS=CLIENT://0.0.0.0:9092,CONTROLLER://:9093", true),
-        (".image-rules", "A=b", true),
-        (".image-rules-2", "A=b", false),
-    ] {
-        let container = Container::new();
-        container.write("/data/meta.properties", JOINED);
-        container.write(&format!("/data/{mark}"), "");
-        let printed = assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/data", variable], &SERVER), &[]);
-        assert_eq!(printed.contains("KAFKA_ADVERTISED_HOST_NAME=localhost"), expected, "{mark} {variable}");
-    }
-}
-
-#[test]
-#[ignore = "needs root"]
-fn an_older_node_keeps_advertising_localhost_on_each_listener_without_a_host() {
-    let container = Container::new();
-    container.write("/data/meta.properties", JOINED);
-    container.write("/data/.image-rules", "");
-    let listeners = "KAFKA_LISTENERS=A://:9092,CONTROLLER://:9093,B://0.0.0.0:9094,C://kafka:9095";
-    let printed = assert_started(container.run(ROOT, &["KAFKA_LOG_DIRS=/data", listeners], &SERVER), &[]);
-    let expected = "KAFKA_ADVERTISED_LISTENERS=A://localhost:9092,B://localhost:9094";
-    assert!(printed.lines().any(|line| line == expected), "{printed}");
 }

@@ -131,9 +131,7 @@ fn a_node_of_an_earlier_image_starts_on_its_variables_alone() {
         container.write(file, "listeners=PLAINTEXT://:9092\n");
         container.write(&format!("{data}/meta.properties"), JOINED);
         let log_dirs = format!("KAFKA_LOG_DIRS={data}");
-        // Earlier releases advertised this address by default.
-        let added = [log_dirs.as_str(), "KAFKA_ADVERTISED_HOST_NAME=localhost"];
-        let expected: Vec<&str> = variables.into_iter().chain(added).chain(more).collect();
+        let expected: Vec<&str> = variables.into_iter().chain([log_dirs.as_str()]).chain(more).collect();
         let printed = assert_started(container.run(ROOT, &with_dash, command), &expected);
         assert_eq!(printed.lines().filter(|line| line.starts_with("KAFKA_")).count(), expected.len(), "{printed}");
         assert!(!printed.contains("server.properties") && !container.path(data).join(".image-rules").exists());
