@@ -6,6 +6,7 @@ mod compaction_progress;
 mod conversion;
 mod corrupt_opening;
 mod deferring;
+mod deleted_batches;
 mod epoch_comparison;
 mod epoch_recovery;
 mod epoch_search;
@@ -13,6 +14,7 @@ mod flushing;
 mod gaps;
 mod index_checks;
 mod inspection;
+mod invariants;
 mod journalling;
 mod lag_scans;
 mod open;
@@ -178,13 +180,11 @@ impl Log {
         self.synced_offset
     }
 
-    /// Returns the first offset of the oldest open transaction, or the log end offset if there is none. This is the
+    /// Returns the first remaining offset of an open transaction, or the log end offset if there is none. This is the
     /// last stable offset if the whole log is committed; a broker instead calls [`Log::last_stable_offset_below`] with
     /// its high watermark.
     pub fn last_stable_offset(&self) -> Offset {
-        let first_open = self.producers.first_open_transaction();
-        // Never return less than the log start offset: the transaction's first records may have been deleted.
-        first_open.map_or(self.log_end_offset, |first| first.max(self.log_start_offset))
+        self.producers.first_remaining_of_open().map_or(self.log_end_offset, |first| first.max(self.log_start_offset))
     }
 
     pub fn size_in_bytes(&self) -> u64 {

@@ -122,7 +122,11 @@ impl Log {
     /// Rebuilds the producer snapshot at the end of segment `i`, and its transaction index if that is corrupt, by
     /// replaying the batches since the previous snapshot.
     fn rebuild_transactions(&mut self, i: usize) -> Result<(), ReadError> {
-        let snapshot = load_snapshot(&self.storage, &list_snapshots(&self.storage)?, self.segments[i].base_offset)?;
+        let snapshots = list_snapshots(&self.storage)?;
+        let snapshot = match load_snapshot(&self.storage, &snapshots, self.segments[i].base_offset)? {
+            None => self.derive_first_snapshot(&snapshots)?,
+            stored => stored,
+        };
         let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         (first..=i).try_for_each(|replayed| self.check_segment(replayed))?;

@@ -88,7 +88,8 @@ impl Log {
     /// consumers. A transaction counts as open until its marker is below the high watermark, because the marker could
     /// still be truncated.
     pub fn last_stable_offset_below(&self, high_watermark: Offset) -> Offset {
-        let undecided = self.producers.unreplicated.first_offset(high_watermark).unwrap_or(high_watermark);
+        let first_offsets = self.producers.unreplicated.first_offsets(high_watermark);
+        let undecided = first_offsets.map(|it| self.producers.first_remaining(it)).fold(high_watermark, Offset::min);
         undecided.max(self.log_start_offset).min(self.last_stable_offset()).min(high_watermark)
     }
 
@@ -134,7 +135,10 @@ impl Log {
     pub(super) fn restore_producers(&mut self, snapshots: Vec<Offset>) -> Result<(), StorageError> {
         self.check_transaction_indexes()?;
         let end = self.log_end_offset;
-        let snapshot = self.snapshot_to_replay_from(&snapshots)?;
+        let snapshot = match self.snapshot_to_replay_from(&snapshots)? {
+            None => self.derive_first_snapshot(&snapshots)?,
+            stored => stored,
+        };
         let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
         let high_watermark = self.known_high_watermark().min(end);
         let times = self.producers.write_times();
@@ -145,7 +149,7 @@ impl Log {
         self.segments.iter_mut().for_each(|segment| segment.lacks_producer_state = false);
         self.replay_producers(from, &times)?;
         self.correct_open_transactions(from)?;
-        self.producers.close_deleted(self.log_start_offset);
+        self.skip_deleted_batches();
         // List the snapshots again, because the replay may have written new ones at the ends of sealed segments.
         let snapshots = match snapshots.is_empty() && self.segments.len() == 1 {
             true => snapshots,
@@ -333,8 +337,7 @@ impl Log {
     /// Corrects transactions that the producer snapshot at offset `snapshot_at` lists as open, but whose first batch
     /// compaction has since removed. Such a transaction now starts at the producer's next batch. If the producer has no
     /// later batch, compaction has removed the marker too, so the transaction is closed.
-    ///
-    /// A transaction whose first batch was deleted keeps its start, as it does on the replicas that have kept running.
+    /// A transaction whose first batch was deleted keeps its start: see `deleted_batches`.
     fn correct_open_transactions(&mut self, snapshot_at: Offset) -> Result<(), StorageError> {
         if self.incomplete_segments().next().is_some() {
             // Skip the correction if the log has corrupt segments. A transaction's first batch may then be missing

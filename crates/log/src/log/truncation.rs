@@ -137,7 +137,7 @@ impl Log {
 
     pub(super) fn raise_log_start_offset(&mut self, offset: Offset) {
         self.log_start_offset = self.log_start_offset.max(offset);
-        self.producers.close_deleted(self.log_start_offset);
+        self.skip_deleted_batches();
         if self.epochs.truncate_from_start(self.log_start_offset) {
             self.side_files.on_epochs_changed();
         }

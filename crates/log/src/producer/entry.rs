@@ -71,6 +71,13 @@ impl ProducerEntry {
         self.batches.last().map(|batch| batch.last_offset)
     }
 
+    /// Returns the base offset of the open transaction's first batch that reaches `offset`, if the recent batches go
+    /// back far enough to show it.
+    pub(crate) fn first_batch_from(&self, offset: Offset) -> Option<Offset> {
+        let earlier = self.batches.partition_point(|batch| batch.last_offset < offset);
+        self.batches.get(earlier).filter(|_| earlier > 0).map(AppendedBatch::first_offset)
+    }
+
     /// Returns a sort key that puts the least recently active producer first.
     pub(crate) fn recency(&self) -> (i64, Offset) {
         (self.written_at, self.active_at)

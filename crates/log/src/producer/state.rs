@@ -19,6 +19,8 @@ pub(crate) struct ProducerState {
     budget: Arc<ProducerBudget>,
     /// The producers with an open transaction, keyed by the transaction's first offset.
     open: BTreeMap<Offset, ProducerId>,
+    /// Where the transactions whose first batches are deleted continue, keyed by their first offsets. Not stored.
+    first_remaining: BTreeMap<Offset, Offset>,
     /// The `written_at` of the last batch. No later batch can be older.
     last_written_at: i64,
     pub(crate) unreplicated: UnreplicatedTransactions,
@@ -61,7 +63,14 @@ impl ProducerState {
     pub(crate) fn new(budget: Option<&Arc<ProducerBudget>>) -> ProducerState {
         let budget = budget.cloned().unwrap_or_default();
         let table = ProducerTable::new(&budget);
-        ProducerState { table, budget, open: BTreeMap::new(), last_written_at: 0, unreplicated: Default::default() }
+        ProducerState {
+            table,
+            budget,
+            open: BTreeMap::new(),
+            first_remaining: BTreeMap::new(),
+            last_written_at: 0,
+            unreplicated: Default::default(),
+        }
     }
 
     /// Returns a state outside of any budget.
@@ -117,6 +126,7 @@ impl ProducerState {
         self.table.lock().forgotten_marker = forgotten_marker;
         entries.into_iter().for_each(|(id, entry)| self.restore(id, Arc::unwrap_or_clone(entry)));
         self.unreplicated = original.unreplicated.clone();
+        self.first_remaining = original.first_remaining.clone();
     }
 
     /// Returns a copy of the producers of these batches.
@@ -296,6 +306,22 @@ impl ProducerState {
         self.open.first_key_value().map(|(first_offset, _)| *first_offset)
     }
 
+    /// The lowest [`first_remaining`](Self::first_remaining) of the open transactions.
+    pub(crate) fn first_remaining_of_open(&self) -> Option<Offset> {
+        // Only the oldest transactions can have deleted batches.
+        let oldest = self.open.keys().take(self.first_remaining.len() + 1);
+        oldest.map(|first_offset| self.first_remaining(*first_offset)).min()
+    }
+
+    /// Returns an offset below which the transaction that began at `first_offset` has only deleted batches.
+    pub(crate) fn first_remaining(&self, first_offset: Offset) -> Offset {
+        self.first_remaining.get(&first_offset).copied().unwrap_or(first_offset)
+    }
+
+    pub(crate) fn set_first_remaining(&mut self, first_offset: Offset, remaining: Offset) {
+        self.first_remaining.insert(first_offset, remaining);
+    }
+
     /// Whether the producer has an open transaction in this epoch.
     pub(crate) fn has_open_transaction(&self, id: ProducerId, epoch: ProducerEpoch) -> bool {
         self.get(id).is_some_and(|entry| entry.transaction_start >= 0 && entry.epoch == epoch)
@@ -316,6 +342,7 @@ impl ProducerState {
     /// Closes the open transactions whose records are all below `log_start`. No consumer can read those records any
     /// more. If left open without a marker, such a transaction would hold back the last stable offset forever.
     pub(crate) fn close_deleted(&mut self, log_start: Offset) {
+        self.first_remaining.retain(|_, remaining| *remaining >= log_start);
         for (first_offset, id) in self.open_before(log_start) {
             if self.get(id).and_then(|entry| entry.last_data_offset()).is_some_and(|last| last < log_start) {
                 self.move_open_transaction(first_offset, None);

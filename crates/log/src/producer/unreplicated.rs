@@ -25,7 +25,7 @@ impl UnreplicatedTransactions {
             .then(|| UnreplicatedTransactions { completed: entries.into(), high_watermark: 0 })
     }
 
-    pub(crate) fn entries(&self) -> impl Iterator<Item = (Offset, Offset)> {
+    pub(crate) fn entries(&self) -> impl DoubleEndedIterator<Item = (Offset, Offset)> {
         self.completed.iter().copied()
     }
 
@@ -44,10 +44,10 @@ impl UnreplicatedTransactions {
         }
     }
 
-    /// First offset of the oldest transaction whose marker is at or above the high watermark.
-    pub(crate) fn first_offset(&self, high_watermark: Offset) -> Option<Offset> {
-        let undecided = self.completed.iter().rev().take_while(|(_, marker)| *marker >= high_watermark);
-        undecided.map(|(first, _)| *first).min()
+    /// The first offsets of the transactions whose marker is at or above the high watermark.
+    pub(crate) fn first_offsets(&self, high_watermark: Offset) -> impl Iterator<Item = Offset> {
+        let undecided = self.completed.iter().rev().take_while(move |(_, marker)| *marker >= high_watermark);
+        undecided.map(|(first, _)| *first)
     }
 
     /// Removes transactions whose marker is below the high watermark.
@@ -70,9 +70,9 @@ mod tests {
         (0..count).for_each(|i| transactions.push(2 * i, 2 * i + 1));
         assert_eq!(transactions.entries().count(), MAX_ENTRIES);
         let shared = 2 * (MAX_ENTRIES as Offset - 1);
-        assert_eq!(transactions.first_offset(100), Some(100));
-        assert_eq!(transactions.first_offset(2 * count - 1), Some(shared));
-        assert_eq!(transactions.first_offset(2 * count), None);
+        assert_eq!(transactions.first_offsets(100).min(), Some(100));
+        assert_eq!(transactions.first_offsets(2 * count - 1).min(), Some(shared));
+        assert_eq!(transactions.first_offsets(2 * count).min(), None);
         transactions.update_high_watermark(2 * count - 1);
         assert_eq!(transactions.entries().collect::<Vec<_>>(), [(shared, 2 * count - 1)]);
         transactions.push(0, 2 * count - 2);

@@ -2,13 +2,13 @@
 //! codecs, idempotent and transactional producers, truncation, rolls, recovery, DeleteRecords, retention, compaction,
 //! and failover to a follower. The sequences are the same in each run unless `RAFTSMAN_LIFE_SEED` is set.
 
-use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use raftsman_log::raw::snapshot_entries;
 use raftsman_log::sim::Survival;
 use raftsman_log::{AppendError, AppendInfo, CompactionLimits, LogConfig, TransactionMarker};
 use raftsman_records::{BatchBuilder, Compression, RecordBatch};
@@ -120,6 +120,7 @@ struct Model {
     compacted: Offset,
     /// The test never truncates below this offset, because compaction has treated the records below it as committed.
     committed_upto: Offset,
+    corrupted_snapshots: usize,
     now: i64,
 }
 
@@ -148,17 +149,11 @@ impl Model {
         self.of_producer(producer).rev().take_while(|appended| appended.ends.is_none())
     }
 
-    /// Returns the range in which the last stable offset may lie. If only some records of an open transaction were
-    /// deleted, the log may count the transaction as starting at a deleted batch or at its first remaining batch. If
-    /// all its records were deleted, the transaction counts as closed.
-    fn last_stable_offset(&self) -> RangeInclusive<Offset> {
+    /// Returns the first readable offset of an open transaction. Deleted batches do not count, so that all replicas
+    /// agree on it.
+    fn last_stable_offset(&self) -> Offset {
         let readable = |producer| self.open_batches(producer).filter(|batch| batch.last >= self.start).last();
-        let open = TRANSACTIONAL.filter_map(|producer| {
-            let (first_readable, first) = (readable(producer)?, self.open_batches(producer).last()?);
-            Some((first.first.max(self.start), first_readable.first.max(self.start)))
-        });
-        let (earliest, latest) = open.fold((self.end, self.end), |all, one| (all.0.min(one.0), all.1.min(one.1)));
-        earliest..=latest
+        TRANSACTIONAL.filter_map(readable).map(|batch| batch.first.max(self.start)).fold(self.end, Offset::min)
     }
 
     fn next_sequence(&self, producer: i64) -> i32 {
@@ -222,8 +217,9 @@ fn committed_in(rig: &Rig) -> Vec<(Offset, (Vec<u8>, Value))> {
 fn check(rig: &Rig, model: &Model) {
     let log = &rig.log;
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (model.start, model.end));
-    let (stable, possible) = (log.last_stable_offset(), model.last_stable_offset());
-    assert!(possible.contains(&stable), "the last stable offset is {stable} and not in {possible:?}");
+    log.check_invariants();
+    let stable = log.last_stable_offset();
+    assert_eq!(stable, model.last_stable_offset(), "the last stable offset");
     let (found, known) = (committed_in(rig), model.committed(stable).collect::<BTreeMap<_, _>>());
     assert!(found.windows(2).all(|pair| pair[0].0 < pair[1].0), "offsets rise");
     for (offset, record) in &found {
@@ -234,6 +230,23 @@ fn check(rig: &Rig, model: &Model) {
         assert!(there.contains_key(offset), "offset {offset} is not compacted and not there");
     }
     assert_eq!(fold(found.into_iter().map(|(_, record)| record)), model.table(stable));
+}
+
+/// The last offsets of the batches below `offset` whose retry the log would recognize.
+fn retriable_below(rig: &Rig, offset: Offset) -> BTreeSet<Offset> {
+    let entries = snapshot_entries(&rig.log.producers_below(offset)).unwrap_or_default();
+    let idempotent = entries.iter().filter(|entry| IDEMPOTENT.contains(&entry.producer_id.0));
+    idempotent.map(|entry| entry.last_offset).filter(|offset| *offset >= 0).collect()
+}
+
+/// Whether the log still has a source of the producer state of its deleted batches after this step.
+fn keeps_deleted_batches(step: &Step, model: &Model) -> bool {
+    match step {
+        Step::Append { .. } | Step::Reset { .. } => false,
+        Step::Restart { .. } => model.corrupted_snapshots <= 1,
+        Step::Die { survival } => *survival < 10 && model.corrupted_snapshots == 0,
+        _ => true,
+    }
 }
 
 fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
@@ -277,16 +290,17 @@ fn apply(rig: &mut Rig, model: &mut Model, step: &Step) {
         }
         Step::Later => model.now += DAY_MS,
         Step::Restart { corrupt } => {
-            let (compacted, stable) = (rig.log.compacted_upto(), rig.log.last_stable_offset());
+            let compacted = rig.log.compacted_upto();
             rig.log.close(NOW).expect("closed");
-            let corrupted = rig.file_names(".snapshot").get(*corrupt).map(|snapshot| rig.replace(snapshot, b"damaged"));
+            if let Some(snapshot) = rig.file_names(".snapshot").get(*corrupt) {
+                rig.replace(snapshot, b"damaged");
+                model.corrupted_snapshots += 1;
+            }
             let recovery = rig.open_again(true, rig.log.recovery_point());
             assert_eq!((recovery.scanned_bytes, recovery.truncated_bytes), (0, 0));
             (model.flushed, model.checkpointed) = (model.end, model.end);
             rig.log.restore_compacted_upto(compacted);
             rig.log.advance_log_start_offset(model.start, NOW).expect("advanced");
-            // Otherwise the offset would go back when a replica that has kept running becomes the leader.
-            assert!(corrupted.is_some() || rig.log.last_stable_offset() == stable, "the restart has moved {stable}");
         }
         Step::TrimAndRestart => {
             let bytes = rig.log.size_in_bytes() as i64 / 3;
@@ -421,8 +435,13 @@ proptest! {
         });
         let mut model = Model { now: NOW.0, ..Model::default() };
         for step in steps {
+            let start = model.start;
+            let retriable = retriable_below(&rig, start);
             apply(&mut rig, &mut model, &step);
             check(&rig, &model);
+            if keeps_deleted_batches(&step, &model) {
+                assert!(retriable.is_subset(&retriable_below(&rig, start)), "{step:?} has lost one of {retriable:?}");
+            }
         }
     }
 }

@@ -353,3 +353,30 @@ fn producers_of_deleted_records_are_handed_over() {
     }
     follower.append(producer_batch(6, 0, 2, 2), 0);
 }
+
+#[test]
+fn a_later_snapshot_makes_up_for_a_corrupt_one_at_the_log_start() {
+    let mut rig = Rig::new(LogConfig::default());
+    for sequence in [0, 2] {
+        rig.append(producer_batch(5, 0, sequence, 2), 0);
+        rig.log.roll_if_due(WallTime(i64::MAX / 2)).expect("rolled");
+    }
+    rig.log.advance_log_start_offset(2, NOW).expect("advanced");
+    rig.log.close(NOW).expect("closed");
+    rig.replace("00000000000000000002.snapshot", b"damaged");
+    rig.open_again(true, 4);
+    rig.log.truncate_to(2).expect("truncated");
+    assert_eq!(rig.append(producer_batch(5, 0, 0, 2), 0).duplicate_of, Some((0, 1)));
+}
+
+#[test]
+fn the_deleted_batches_of_a_transaction_do_not_hold_back_the_last_stable_offset() {
+    let mut rig = Rig::new(small_segments());
+    rig.append(transactional_batch(1, 0), 0);
+    rig.append_batches(5, 1);
+    (1..9).for_each(|sequence| drop(rig.append(transactional_batch(1, sequence), 0)));
+    rig.log.advance_log_start_offset(2, NOW).expect("advanced");
+    assert_eq!(rig.log.last_stable_offset(), 6);
+    rig.append(marker(1, 0, true), 0);
+    assert_eq!(rig.log.last_stable_offset_below(14), 6, "the marker is not replicated yet");
+}
