@@ -1,5 +1,6 @@
 //! Tracks which replicas were used, so that a checkpoint does not visit the idle ones.
 
+use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -18,7 +19,7 @@ pub(crate) struct WatchedMutex<T, R> {
     activity: Activity<R>,
 }
 
-impl<T, R> WatchedMutex<T, R> {
+impl<T: Invariants, R> WatchedMutex<T, R> {
     pub fn new(content: T, replica: Weak<R>, activity: Activity<R>) -> Self {
         WatchedMutex { content: Mutex::new(content), replica, is_active: AtomicBool::new(false), activity }
     }
@@ -35,21 +36,63 @@ impl<T, R> WatchedMutex<T, R> {
         self.is_active.store(false, Ordering::SeqCst);
     }
 
-    pub fn lock(&self) -> MutexGuard<'_, T> {
-        let guard = self.content.lock();
+    pub fn lock(&self) -> CheckedGuard<'_, T> {
+        let guard = self.lock_for_visit();
         // Mark the replica as active only after taking the lock. A checkpoint that sees the mark then has to wait for
         // the lock, so it cannot miss the caller's change.
         self.mark_active();
         guard
     }
 
-    pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
-        self.content.try_lock().inspect(|_| self.mark_active())
+    pub fn try_lock(&self) -> Option<CheckedGuard<'_, T>> {
+        self.content.try_lock().map(CheckedGuard).inspect(|_| self.mark_active())
     }
 
     /// Locks without marking the replica as active. Periodic work uses this method, because otherwise each checkpoint
     /// would schedule the replica for the next checkpoint.
-    pub fn lock_for_visit(&self) -> MutexGuard<'_, T> {
-        self.content.lock()
+    pub fn lock_for_visit(&self) -> CheckedGuard<'_, T> {
+        CheckedGuard(self.content.lock())
+    }
+}
+
+pub(crate) trait Invariants {
+    /// Panics if the value is inconsistent, or contradicts what it was at the previous call.
+    fn check_invariants(&mut self);
+}
+
+/// The guard of a [`WatchedMutex`]. In debug builds and simulations, it checks the invariants before it unlocks.
+pub(crate) struct CheckedGuard<'a, T: Invariants>(MutexGuard<'a, T>);
+
+impl<T: Invariants> CheckedGuard<'_, T> {
+    /// Unlocks after a long step, so that the threads that are waiting come before the caller's next step.
+    pub fn unlock_fair(mut self) {
+        self.check();
+        MutexGuard::bump(&mut self.0);
+    }
+
+    fn check(&mut self) {
+        if cfg!(debug_assertions) && !std::thread::panicking() {
+            self.0.check_invariants();
+        }
+    }
+}
+
+impl<T: Invariants> Drop for CheckedGuard<'_, T> {
+    fn drop(&mut self) {
+        self.check();
+    }
+}
+
+impl<T: Invariants> Deref for CheckedGuard<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl<T: Invariants> DerefMut for CheckedGuard<'_, T> {
+    fn deref_mut(&mut self) -> &mut T {
+        &mut self.0
     }
 }

@@ -110,7 +110,8 @@ impl Cleaner {
     pub fn choose(&self, inner: &Replicas) -> Option<CompactionRun> {
         let partition = self.next_of_round(inner).or_else(|| {
             let replicas = inner.partitions.sorted();
-            let due = replicas.iter().filter_map(|replica| Some((replica.at, replica.compaction_due()?))).collect();
+            let due =
+                replicas.iter().filter_map(|replica| Some((replica.at, replica.compactor().dirty_ratio()?))).collect();
             self.state.lock().queue.start_round(due);
             self.next_of_round(inner)
         })?;
@@ -122,7 +123,7 @@ impl Cleaner {
         loop {
             let at = self.state.lock().queue.take_next()?;
             let partition = inner.partitions.get(at);
-            let due = partition.filter(|partition| partition.compaction_due().is_some());
+            let due = partition.filter(|partition| partition.compactor().dirty_ratio().is_some());
             if due.is_some() && self.state.lock().queue.begin(at) {
                 return due;
             }

@@ -121,7 +121,7 @@ impl Housekeeping {
         }
         if self.copy_at.is_some_and(|copy_at| now >= copy_at) {
             self.copy_at = next_copy(core);
-            inner.partitions.sorted().iter().for_each(|replica| replica.queue_copier());
+            inner.partitions.sorted().iter().for_each(|replica| replica.tiering().queue_copier());
         }
         self.limit_producers(inner, now);
         *core.housekeeping_progress.lock() = None;

@@ -47,8 +47,8 @@ impl Partitions {
     }
 
     /// Calls `visit` with the replica, if this broker has it. No replica is added or removed during the call.
-    pub fn with<T>(&self, at: TopicIdPartition, visit: impl FnOnce(&Partition) -> T) -> Option<T> {
-        self.0.read().get(&at).map(|partition| visit(partition))
+    pub fn with<T>(&self, at: TopicIdPartition, visit: impl FnOnce(&Arc<Partition>) -> T) -> Option<T> {
+        self.0.read().get(&at).map(visit)
     }
 
     /// Visits all replicas in an arbitrary order. No replica is added or removed during the call.

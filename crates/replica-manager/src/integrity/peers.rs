@@ -104,7 +104,7 @@ pub(super) fn read_range(
     let was_intact = is_intact();
     let log_start = replica.as_ref().map_or(0, |replica| replica.log_end().start);
     let mut places = Vec::new();
-    match replica.as_ref().map(|replica| (replica, replica.read_range(wanted.clone(), PAGE_BYTES))) {
+    match replica.as_ref().map(|replica| (replica, replica.repair().read_range(wanted.clone(), PAGE_BYTES))) {
         Some((_, Ok(Some(copy)))) => {
             return Ok(RangeResponse { copy: Some(copy), is_intact: is_intact(), log_start });
         }

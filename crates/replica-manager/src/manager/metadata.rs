@@ -48,7 +48,7 @@ impl ReplicaManager {
     pub fn apply_retention(&self, at: TopicIdPartition) {
         if let Some(partition) = self.partition(at) {
             partition.apply_retention();
-            partition.queue_copier();
+            partition.tiering().queue_copier();
         }
     }
 

@@ -73,7 +73,8 @@ impl ReplicaManager {
         }
         loop {
             let local_start = partition.local_start();
-            let remote = timeout_at(deadline, partition.look_up_remote(timestamp, reader, current_leader_epoch));
+            let remote =
+                timeout_at(deadline, partition.tiering().look_up_remote(timestamp, reader, current_leader_epoch));
             if let Some(listed) = remote.await.map_err(|_| FetchError::BucketTimedOut)?? {
                 return Ok(listed);
             }
@@ -151,6 +152,8 @@ impl ReplicaManager {
         epoch: LeaderEpoch,
     ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
         let partition = self.replica(at)?;
-        timeout_at(deadline, partition.epoch_end(current_leader_epoch, epoch)).await.unwrap_or(Err(FetchError::Bucket))
+        timeout_at(deadline, partition.tiering().epoch_end(current_leader_epoch, epoch))
+            .await
+            .unwrap_or(Err(FetchError::Bucket))
     }
 }

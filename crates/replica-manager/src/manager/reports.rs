@@ -1,6 +1,7 @@
 //! What the broker reports to the controller, so that no stale, incomplete or unreachable replica is elected.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use raftsman_metadata::{BrokerCondition, Generations, LogReport, features};
 use raftsman_replication::Reachability;
@@ -74,7 +75,7 @@ impl ReplicaManager {
             let known = image.topic(at.topic_id).zip(image.partition(at));
             known.is_some_and(|(topic, state)| image.is_spare(topic, state, core.me()))
         };
-        let is_hopeless = |replica: &Partition| {
+        let is_hopeless = |replica: &Arc<Partition>| {
             (is_kept_out && is_spare(replica.at)) || replica.directory().is_offline() || replica.directory().is_full()
         };
         let lacks_disk = || self.offline_directories() > 0 || !self.full_directories().is_empty();

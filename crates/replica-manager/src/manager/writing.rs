@@ -166,8 +166,10 @@ impl ReplicaManager {
         let partition = self.replica(at);
         async move {
             let partition = partition?;
-            let moved =
-                timeout_at(deadline.max(Instant::now() + OWN_DISK_TIMEOUT), partition.wait_for_remote_start(deleted));
+            let moved = timeout_at(
+                deadline.max(Instant::now() + OWN_DISK_TIMEOUT),
+                partition.tiering().wait_for_remote_start(deleted),
+            );
             let tiered_start = moved.await.map_err(|_| DeleteRecordsError::TimedOut)??;
             let mut waiting = match partition.wait_for_deletion(deleted)? {
                 Ok(low_watermark) => return Ok(tiered_start.unwrap_or(low_watermark)),

@@ -59,7 +59,7 @@ pub(crate) enum MoveProgress {
 
 impl DirectoryMove {
     pub fn new(replica: Arc<Partition>, copy: Arc<Partition>, to: usize) -> DirectoryMove {
-        replica.set_copied(true);
+        replica.as_move_source().set_copied(true);
         DirectoryMove { replica, copy, to, stage: MoveStage::Comparing, version: None, unflushed_bytes: 0 }
     }
 
@@ -105,7 +105,7 @@ impl DirectoryMove {
     /// Compares the copy with the replica's log, and truncates the copy where the two diverge.
     fn compare(&mut self) -> Result<Duration, CopyError> {
         let copied = self.copy.log_end();
-        let comparison = self.replica.compare_with(copied)?;
+        let comparison = self.replica.as_move_source().compare_with(copied)?;
         let is_outdated = match self.version {
             Some(earlier) => comparison.version.was_rewritten_since(earlier),
             // The copy was made before a restart, so a copy of a compacted log counts as outdated. Tombstones may have
@@ -113,10 +113,10 @@ impl DirectoryMove {
             None => comparison.may_be_compacted && copied.start < copied.end,
         };
         if is_outdated {
-            self.copy.restart(comparison.log_start_offset, &comparison.producers)?;
+            self.copy.as_future().restart(comparison.log_start_offset, &comparison.producers)?;
         }
         self.version = Some(comparison.version);
-        if self.copy.agree(&comparison)? {
+        if self.copy.as_future().agree(&comparison)? {
             self.stage = MoveStage::Copying;
         }
         Ok(Duration::ZERO)
@@ -141,8 +141,8 @@ impl DirectoryMove {
             }
             CopyRead::Records { chunks, log_start_offset, high_watermark, more } => {
                 let bytes = chunks.iter().map(|chunk| chunk.len()).sum();
-                self.copy.check_space(bytes)?;
-                self.copy.append_copied(chunks, log_start_offset, high_watermark)?;
+                self.copy.as_future().check_space(bytes)?;
+                self.copy.as_future().append(chunks, log_start_offset, high_watermark)?;
                 core.throttle.record_bytes(bytes, core.now());
                 self.unflushed_bytes += bytes;
                 if self.unflushed_bytes >= FLUSH_BYTES {
@@ -158,18 +158,18 @@ impl DirectoryMove {
     /// holding the replica's lock.
     fn read(&self, from: i64, max_bytes: usize, version: LogVersion) -> Result<CopyRead, CopyError> {
         for _ in 0..MAX_COLD_READS {
-            match self.replica.read_for_copy(from, max_bytes, version, false)? {
+            match self.replica.as_move_source().read_for_copy(from, max_bytes, version, false)? {
                 CopyRead::Cold(cold) if self.replica.load_cold(&cold) => {}
                 CopyRead::Cold(_) => break,
                 read => return Ok(read),
             }
         }
-        self.replica.read_for_copy(from, max_bytes, version, true)
+        self.replica.as_move_source().read_for_copy(from, max_bytes, version, true)
     }
 
     fn flush(&mut self) -> Result<(), CopyError> {
         self.unflushed_bytes = 0;
-        self.copy.flush_copy()
+        self.copy.as_future().flush()
     }
 
     /// Once the future replica has caught up (`wait` is `None`), reports the new directory to the controller. Copying
@@ -212,11 +212,12 @@ impl DirectoryMove {
         let Some(version) = self.version else { return Ok(Duration::ZERO) };
         self.flush()?;
         self.copy_some(core)?;
-        self.replica.hold_flushes();
+        self.replica.as_move_source().hold_flushes();
         let from = Arc::clone(self.replica.directory());
         let flushed = self.copy_some(core).and_then(|_| self.flush());
-        let taken = flushed.and_then(|()| self.replica.take_over(&self.copy, version, (directories, self.to)));
-        self.replica.release_flushes();
+        let taken =
+            flushed.and_then(|()| self.replica.as_move_source().take_over(&self.copy, version, (directories, self.to)));
+        self.replica.as_move_source().release_flushes();
         match taken? {
             Some(old) => {
                 moves.forget(&self.copy);

@@ -185,14 +185,14 @@ impl Moves {
 
     /// Discards the future replica `copy`. Returns false, and keeps the files, if `copy` has already replaced the
     /// replica's log or its directory has failed.
-    pub fn remove_copy(&self, core: &Core, replica: Option<&Partition>, copy: &Arc<Partition>) -> bool {
-        let is_left = copy.end_copy();
+    pub fn remove_copy(&self, core: &Core, replica: Option<&Arc<Partition>>, copy: &Arc<Partition>) -> bool {
+        let is_left = copy.as_future().end();
         self.forget(copy);
         if is_left {
             copy.directory().retire(core, &[copy.path()], Duration::ZERO);
         }
         let Some(replica) = replica else { return is_left };
-        replica.set_copied(false);
+        replica.as_move_source().set_copied(false);
         // The move is abandoned, but the controller may already have recorded its target directory. Report the
         // directory in which the replica stays.
         let image = core.image();
@@ -228,7 +228,7 @@ impl Moves {
                 {
                     to.fail(core, storage);
                 }
-                self.remove_copy(core, Some(&**replica), copy);
+                self.remove_copy(core, Some(replica), copy);
             }
         }
     }

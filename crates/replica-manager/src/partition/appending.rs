@@ -1,7 +1,6 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_env::sync::MutexGuard;
 use raftsman_log::{AppendInfo, Log, TransactionMarker};
 use raftsman_records::BatchHeader;
 use raftsman_replication::{Durability, LeaderEvent};
@@ -9,6 +8,7 @@ use raftsman_types::{LeaderEpoch, ProducerEpoch, ProducerId, WallTime};
 
 use super::serving::Certainty;
 use super::{Partition, ReplicaState, Role};
+use crate::activity::CheckedGuard;
 use crate::disk::flush_queue::FlushUrgency;
 use crate::requests::transactions::{TransactionGuard, TransactionStatus, TransactionalBatch};
 use crate::{Acks, AppendError, AppendOrigin, Appended};
@@ -31,7 +31,7 @@ impl Partition {
         let state = self.state.lock();
         self.check_not_mirrored(&self.settings.read())?;
         let leadership = self.writable_epoch(&state, acks)?;
-        if self.awaits_producer_state(&state, || records.clone()) {
+        if self.repair().awaits_producer_state(&state, || records.clone()) {
             return Err(AppendError::NotLeaderOrFollower);
         }
         check_origin(&state.log, leadership.0, origin, &records)?;
@@ -55,7 +55,8 @@ impl Partition {
         let now = self.core.wall_time();
         let state = self.state.lock();
         let leadership = self.writable_epoch(&state, Acks::All)?;
-        if known.is_some_and(|known| known != leadership.0) || self.awaits_producer_state(&state, || marker.batch(now))
+        if known.is_some_and(|known| known != leadership.0)
+            || self.repair().awaits_producer_state(&state, || marker.batch(now))
         {
             return Err(AppendError::NotLeaderOrFollower);
         }
@@ -87,7 +88,7 @@ impl Partition {
     /// Runs `append` on the log, notifies the followers' streams, and schedules a flush.
     pub(super) fn write(
         self: &Arc<Self>,
-        mut state: MutexGuard<'_, ReplicaState>,
+        mut state: CheckedGuard<'_, ReplicaState>,
         acks: Acks,
         (epoch, certainty): Leadership,
         now: WallTime,

@@ -1,15 +1,13 @@
+//! Runs the compactions of one replica.
+
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, Log, LogError, Stopped, Throttler};
-use raftsman_replication::SubscriptionKey;
-use raftsman_types::{ErrorCode, Offset, WallTime};
+use raftsman_log::{CleanedGroup, Compaction, CompactionError, CompactionLimits, LogError, Stopped, Throttler};
+use raftsman_types::Offset;
 
 use super::cleanup::ActiveCompaction;
-use super::core::SendStream;
 use super::{Availability, Partition, ReplicaState, Role};
-use crate::config::DEFAULT_FILE_DELETE_DELAY;
-use crate::disk::removals::Removal;
 use crate::metrics::CompactionBacklog;
 
 /// A compaction of one replica, run in steps. The log can be used and changed between the steps. A
@@ -67,7 +65,7 @@ impl CompactionRun {
     pub fn step(&mut self, throttler: &dyn Throttler) -> Result<bool, CompactionError> {
         let stage = std::mem::replace(&mut self.stage, CompactionStage::Over);
         self.stage =
-            self.run_next_stage(stage, throttler).inspect_err(|error| self.partition.on_compaction_error(error))?;
+            self.run_next_stage(stage, throttler).inspect_err(|error| self.partition.compactor().on_error(error))?;
         Ok(!matches!(self.stage, CompactionStage::Over))
     }
 
@@ -76,11 +74,11 @@ impl CompactionRun {
         stage: CompactionStage,
         throttler: &dyn Throttler,
     ) -> Result<CompactionStage, CompactionError> {
-        let partition = &self.partition;
-        let throttler = &WhileCompacted { partition, throttler };
+        let compactor = self.partition.compactor();
+        let throttler = &WhileCompacted { partition: &self.partition, throttler };
         Ok(match stage {
             CompactionStage::Chosen => {
-                let begun = partition.begin_compaction(self.limits)?;
+                let begun = compactor.begin(self.limits)?;
                 begun.map_or(CompactionStage::Over, |compaction| CompactionStage::Begun(Box::new(compaction)))
             }
             CompactionStage::Begun(mut compaction) => {
@@ -90,12 +88,12 @@ impl CompactionRun {
             CompactionStage::Swapped(mut compaction) => match compaction.pass.next_group(throttler)? {
                 Some(group) => CompactionStage::Written(compaction, group),
                 None => {
-                    partition.on_compaction_finished(&compaction.pass);
+                    compactor.on_finished(&compaction.pass);
                     CompactionStage::Over
                 }
             },
             CompactionStage::Written(compaction, group) => {
-                partition.announce_swap(&compaction, &group)?;
+                compactor.announce_swap(&compaction, &group)?;
                 CompactionStage::Announced(compaction, group)
             }
             CompactionStage::Announced(compaction, group) => {
@@ -103,7 +101,7 @@ impl CompactionRun {
                 CompactionStage::Synced(compaction, group)
             }
             CompactionStage::Synced(compaction, group) => {
-                partition.swap(&compaction, group)?;
+                compactor.swap(&compaction, group)?;
                 CompactionStage::Swapped(compaction)
             }
             CompactionStage::Over => CompactionStage::Over,
@@ -126,64 +124,64 @@ impl CompactionState {
     }
 }
 
+/// The steps of a compaction that lock the replica.
+#[derive(Clone, Copy)]
+pub(crate) struct Compactor<'a> {
+    partition: &'a Arc<Partition>,
+}
+
 impl Partition {
+    pub fn compactor(self: &Arc<Self>) -> Compactor<'_> {
+        Compactor { partition: self }
+    }
+}
+
+impl Compactor<'_> {
     /// Returns the log's dirty ratio, from 0 to 1, or `None` if no compaction is due.
-    pub fn compaction_due(&self) -> Option<f64> {
-        if !self.settings.read().log.compact || self.core.findings.has_any(self.at) {
+    pub fn dirty_ratio(self) -> Option<f64> {
+        if !self.partition.settings.read().log.compact || self.partition.core.findings.has_any(self.partition.at) {
             return None;
         }
-        let state = self.state.lock();
+        let state = self.partition.state.lock();
         if state.availability != Availability::Online
             || state.move_out.pauses_compaction()
             || state.remote.pauses_compaction
         {
             return None;
         }
-        match state.log.compaction_due(state.high_watermark, self.core.wall_time()) {
+        match state.log.compaction_due(state.high_watermark, self.partition.core.wall_time()) {
             Ok(plan) => plan.map(|plan| plan.dirty_ratio()),
             Err(error) => {
-                tracing::warn!(partition = %self.name(), "cannot check whether the log needs compaction: {error}");
+                tracing::warn!(partition = %self.partition.name(), "cannot check whether the log needs compaction: {error}");
                 None
             }
         }
     }
 
-    pub(super) fn compaction_backlog(&self, state: &ReplicaState) -> Option<CompactionBacklog> {
-        Some(match state.log.compaction_due(state.high_watermark, self.core.wall_time()) {
+    pub(super) fn backlog(self, state: &ReplicaState) -> Option<CompactionBacklog> {
+        Some(match state.log.compaction_due(state.high_watermark, self.partition.core.wall_time()) {
             Ok(plan) => CompactionBacklog {
                 dirty_bytes: plan?.dirty_bytes,
-                is_uncleanable: state.compaction.has_failed || self.core.findings.has_any(self.at),
+                is_uncleanable: state.compaction.has_failed || self.partition.core.findings.has_any(self.partition.at),
             },
             // Do not log the error here, because the cleaner gets the same error and logs it.
             Err(_) => CompactionBacklog { dirty_bytes: state.log.size_in_bytes(), is_uncleanable: true },
         })
     }
 
-    fn begin_compaction(&self, limits: CompactionLimits) -> Result<Option<ActiveCompaction>, CompactionError> {
-        let mut state = self.state.lock();
+    fn begin(self, limits: CompactionLimits) -> Result<Option<ActiveCompaction>, CompactionError> {
+        let mut state = self.partition.state.lock();
         if state.move_out.pauses_compaction() {
             return Err(CompactionError::Superseded);
         }
-        let cleanup = self.cleanup(&mut state).ok_or(CompactionError::Superseded)?;
+        let cleanup = self.partition.cleanup(&mut state).ok_or(CompactionError::Superseded)?;
         cleanup.begin_compaction(limits).map_err(|error| self.handle_log_error(error))
     }
 
-    /// Ends a subscription, and tells the follower to copy the log again because of gaps below `compacted_upto`.
-    pub(super) fn request_recopy(&self, log: &Log, stream: &SendStream, key: SubscriptionKey, compacted_upto: Offset) {
-        let start = log.log_start_offset();
-        if self.core.findings.has_any(self.at) {
-            // This leader's log has corruption, so do not request a new copy. The follower would be unable to complete
-            // the copy, and the repair may need the follower's records.
-            return stream.reject(key.subscription, ErrorCode::KafkaStorageError, start);
-        }
-        let error = ErrorCode::OffsetOutOfRange;
-        stream.reject_with_producers(key.subscription, error, start, log.producers_below(start), Some(compacted_upto));
-    }
-
-    fn announce_swap(&self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<(), CompactionError> {
-        let mut state = self.state.lock();
+    fn announce_swap(self, compaction: &ActiveCompaction, group: &CleanedGroup) -> Result<(), CompactionError> {
+        let mut state = self.partition.state.lock();
         if !state.move_out.pauses_compaction()
-            && let Some(cleanup) = self.cleanup(&mut state)
+            && let Some(cleanup) = self.partition.cleanup(&mut state)
             && cleanup.announce_swap(compaction, group).map_err(|error| self.handle_log_error(error))?
         {
             return Ok(());
@@ -191,30 +189,30 @@ impl Partition {
         Err(CompactionError::Superseded)
     }
 
-    fn swap(self: &Arc<Self>, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<(), CompactionError> {
-        let mut state = self.state.lock();
-        if let Some(cleanup) = self.cleanup(&mut state)
+    fn swap(self, compaction: &ActiveCompaction, group: CleanedGroup) -> Result<(), CompactionError> {
+        let mut state = self.partition.state.lock();
+        if let Some(cleanup) = self.partition.cleanup(&mut state)
             && cleanup.swap(compaction, group).map_err(|error| self.handle_log_error(error))?
         {
             state.rewrites.count_swap();
             drop(state);
-            self.remove_deleted_files();
+            self.partition.remove_deleted_files();
             // Queue a flush, which syncs the directory and so makes the swap's renames durable.
-            self.queue_flush();
+            self.partition.queue_flush();
             return Ok(());
         }
         Err(CompactionError::Superseded)
     }
 
-    fn on_compaction_finished(self: &Arc<Self>, compaction: &Compaction) {
-        self.with_open_log(|log| log.on_compaction_finished(compaction));
-        self.state.lock().compaction.has_failed = false;
-        self.core.metrics.compactions.add(1);
-        self.queue_flush();
+    fn on_finished(self, compaction: &Compaction) {
+        self.partition.with_open_log(|log| log.on_compaction_finished(compaction));
+        self.partition.state.lock().compaction.has_failed = false;
+        self.partition.core.metrics.compactions.add(1);
+        self.partition.queue_flush();
         let plan = compaction.plan();
         let stats = compaction.stats();
         tracing::info!(
-            partition = %self.name(),
+            partition = %self.partition.name(),
             from = plan.first_dirty,
             upto = compaction.end(),
             keys = stats.keys,
@@ -226,62 +224,49 @@ impl Partition {
 
     /// Handles the error that ended a compaction. A disk failure takes the log directory offline.
     /// After any other error the log remains usable.
-    fn on_compaction_error(&self, error: &CompactionError) {
+    fn on_error(self, error: &CompactionError) {
         if matches!(error, CompactionError::Corrupt { .. } | CompactionError::Storage(_)) {
-            let mut state = self.state.lock();
+            let mut state = self.partition.state.lock();
             state.compaction.has_failed = true;
-            self.core.metrics.failed_compactions.add(u64::from(state.availability == Availability::Online));
+            self.partition.core.metrics.failed_compactions.add(u64::from(state.availability == Availability::Online));
         }
         match error {
             CompactionError::Corrupt { path, offset, .. } => {
-                self.report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
+                self.partition
+                    .report_corruption(raftsman_log::segment_base_offset(path).unwrap_or(*offset), &error.to_string());
             }
-            CompactionError::Storage(error) if error.is_out_of_files() => self.core.ran_out_of_files(error),
+            CompactionError::Storage(error) if error.is_out_of_files() => self.partition.core.ran_out_of_files(error),
             CompactionError::Storage(error) if error.is_out_of_space() => {
-                tracing::warn!(partition = %self.name(), "cannot compact the log while the disk is full: {error}");
+                tracing::warn!(partition = %self.partition.name(), "cannot compact the log while the disk is full: {error}");
             }
             CompactionError::Storage(error) if error.is_corruption() => {
-                self.on_read_error(&error.clone().into());
+                self.partition.on_read_error(&error.clone().into());
             }
             // A file is missing because the topic was deleted during the compaction.
             CompactionError::Storage(error) if error.source.kind() == ErrorKind::NotFound => {}
-            CompactionError::Storage(error) => self.directory().fail(&self.core, error),
+            CompactionError::Storage(error) => self.partition.directory().fail(&self.partition.core, error),
             CompactionError::Stopped(_) | CompactionError::Superseded => {
-                tracing::debug!(partition = %self.name(), "the compaction was stopped");
+                tracing::debug!(partition = %self.partition.name(), "the compaction was stopped");
                 // Check for lost files. A compaction cannot tell a lost file from one that the log has deleted
                 // meanwhile, and ends with `Superseded` in both cases.
                 if matches!(error, CompactionError::Superseded) {
-                    self.report_missing_segments();
+                    self.partition.report_missing_segments();
                 }
             }
         }
     }
 
     /// Converts a log error into a `CompactionError`. A transient error (a full disk or too many open files) and
-    /// corruption are passed on to `on_compaction_error`. Any other error takes the log directory offline.
-    fn handle_log_error(&self, error: LogError) -> CompactionError {
+    /// corruption are passed on to `on_error`. Any other error takes the log directory offline.
+    fn handle_log_error(self, error: LogError) -> CompactionError {
         match error {
             LogError::Storage(error) if error.is_transient() || error.is_corruption() => {
                 CompactionError::Storage(error)
             }
             error => {
-                self.directory().fail(&self.core, &error);
+                self.partition.directory().fail(&self.partition.core, &error);
                 CompactionError::Superseded
             }
-        }
-    }
-
-    /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. If the disk is full, the
-    /// delay is skipped, unless the operator has raised the setting above its default to keep the files.
-    pub fn remove_deleted_files(&self) {
-        let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
-        self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });
-    }
-
-    pub fn remove_files_due_by(&self, due_by: WallTime) {
-        let mut state = self.state.lock_for_visit();
-        for path in state.log.take_due_deletions(due_by) {
-            self.directory().removals.add(Removal::File(self.at, path), self.core.now());
         }
     }
 }

@@ -1,14 +1,16 @@
 use std::sync::Arc;
 
-use raftsman_env::sync::MutexGuard;
 use raftsman_log::{DeletedSegments, SEGMENTS_PER_STEP};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
-use raftsman_types::{LeaderEpoch, Offset};
+use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::oneshot;
 
 use super::cleanup::log_retention;
 use super::core::Directory;
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::activity::CheckedGuard;
+use crate::config::DEFAULT_FILE_DELETE_DELAY;
+use crate::disk::removals::Removal;
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
 
@@ -42,11 +44,11 @@ impl Partition {
     /// Advances a leader's log start offset. The caller ensures that the deleted records are committed.
     pub(super) fn advance_start(
         self: &Arc<Self>,
-        mut state: MutexGuard<'_, ReplicaState>,
+        mut state: CheckedGuard<'_, ReplicaState>,
         deleted: RecordsDeleted,
     ) -> Result<RecordsDeleted, DeleteRecordsError> {
         if state.log.config().is_tiered {
-            return self.request_remote_start(deleted);
+            return self.tiering().request_remote_start(deleted);
         }
         if let Err(error) = state.log.advance_log_start_offset(deleted.before, self.core.wall_time()) {
             self.directory().log_failed(&self.core, &error);
@@ -111,7 +113,7 @@ impl Partition {
         if state.log.log_start_offset() != start {
             state.readers.wake();
         }
-        MutexGuard::unlock_fair(state);
+        state.unlock_fair();
         self.queue_flush();
         deleted.ok().flatten().unwrap_or_default()
     }
@@ -124,7 +126,7 @@ impl Partition {
                 return;
             }
             let deleted = state.log.delete_segments_below_start(self.core.wall_time());
-            MutexGuard::unlock_fair(state);
+            state.unlock_fair();
             self.queue_flush();
             if let Err(error) = deleted {
                 return self.directory().log_failed(&self.core, &error);
@@ -260,6 +262,20 @@ impl Partition {
         }
         state.readers.wake();
         state.log_start_event()
+    }
+
+    /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. If the disk is full, the
+    /// delay is skipped, unless the operator has raised the setting above its default to keep the files.
+    pub fn remove_deleted_files(&self) {
+        let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
+        self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });
+    }
+
+    pub fn remove_files_due_by(&self, due_by: WallTime) {
+        let mut state = self.state.lock_for_visit();
+        for path in state.log.take_due_deletions(due_by) {
+            self.directory().removals.add(Removal::File(self.at, path), self.core.now());
+        }
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use raftsman_env::sync::MutexGuard;
 use raftsman_log::dir::CheckpointEntry;
 use raftsman_log::{FlushTicket, GroupFlush, JournalCommit, JournalTicket, Log, LogError};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
 use raftsman_types::{Offset, WallTime};
 
 use super::{Availability, Partition, ReplicaState, Role};
+use crate::activity::CheckedGuard;
 use crate::disk::flush_queue::{FlushEntry, FlushUrgency};
 use crate::disk::log_sync_error;
 use crate::partition::core::{Core, Directory};
@@ -45,7 +45,7 @@ impl Partition {
     pub fn flush_or_release(self: &Arc<Self>) {
         self.delete_segments_below_start();
         self.remove_deleted_files();
-        self.rebuild_corrupt_index();
+        self.scrub().rebuild_corrupt_index();
         let mut state = self.state.lock_for_visit();
         if state.availability != Availability::Online {
             return;
@@ -134,7 +134,7 @@ impl Partition {
 
     /// Locks a replica that was taken from a flush queue of `directory`. If the replica is not online in `directory`,
     /// clears its `queued.flush` flag and returns `None`. A replica that has moved is then queued in its new directory.
-    fn lock_for_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<MutexGuard<'_, ReplicaState>> {
+    fn lock_for_flush(self: &Arc<Self>, directory: &Arc<Directory>) -> Option<CheckedGuard<'_, ReplicaState>> {
         let state = self.state.lock();
         let has_moved = !Arc::ptr_eq(self.directory(), directory);
         if !has_moved && state.availability == Availability::Online {
@@ -245,7 +245,7 @@ impl Partition {
     /// directory's next periodic flush.
     pub(super) fn flush_in_time(
         self: &Arc<Self>,
-        mut state: MutexGuard<'_, ReplicaState>,
+        mut state: CheckedGuard<'_, ReplicaState>,
         now: WallTime,
         urgency: FlushUrgency,
     ) {

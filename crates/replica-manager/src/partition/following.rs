@@ -46,7 +46,7 @@ impl Partition {
         }
         state.leader_epoch = epoch;
         self.leave_role(&mut state, &AppendError::NotLeaderOrFollower);
-        if state.is_withdrawn {
+        if state.repair.is_withdrawn() {
             return true;
         }
         if state.latest_epoch() > epoch {

@@ -44,7 +44,7 @@ impl Partition {
             // This replica cannot lead in this epoch, because its log already has the epoch or a later one. Other
             // replicas may have records of that epoch which are missing from this log.
             self.request_higher_epoch(&mut state);
-        } else if let Err(error) = self.continue_remote_log(&mut state, view.recovering) {
+        } else if let Err(error) = self.tiering().continue_remote_log(&mut state, view.recovering) {
             self.directory().log_failed(&self.core, &error);
             return !error.is_transient();
         } else if !state.begin_restoring() {
@@ -52,7 +52,7 @@ impl Partition {
         }
         drop(state);
         self.queue_flush();
-        self.queue_copier();
+        self.tiering().queue_copier();
         true
     }
 
@@ -77,11 +77,11 @@ impl Partition {
         let now = self.core.now();
         let machine = Leader::new(settings, self.core.me(), view, position, high_watermark, now, &mut effects);
         tracing::debug!(partition = %self.name(), %epoch, start = end, "leads");
-        let producer_wait = self.begin_producer_wait(&state.log);
+        let producer_wait = self.repair().begin_producer_wait(&state.log);
         state.role = Role::Leader(LeaderRole { machine, subscribers: Vec::new(), sent_log_start: 0, producer_wait });
         self.apply_leader_effects(state, effects);
         self.on_log_start_moved(state);
-        self.follow_remote_start(state);
+        self.tiering().follow_remote_start(state);
     }
 
     /// Returns the problem on the follower's side, if any, that keeps it out of this leader's ISR.
@@ -181,7 +181,7 @@ impl Partition {
     pub fn tick(self: &Arc<Self>) {
         let mut state = self.state.lock();
         self.queued.housekeeping.set(false);
-        self.check_held_flushes(&mut state);
+        self.as_move_source().check_held_flushes(&mut state);
         if let Some(request) = state.epoch_request.as_deref() {
             self.core.isr_queue.push(Arc::clone(self), request.clone());
         }

@@ -1,12 +1,12 @@
 use std::sync::Arc;
 
-use raftsman_env::sync::MutexGuard;
 use raftsman_log::{LargestTimestamp, ReadError, TimestampLookup};
 use raftsman_net::panics::contain;
 use raftsman_types::{LeaderEpoch, Offset};
 use tokio::sync::oneshot;
 
 use super::{LeaderRole, Partition, ReplicaState, Role};
+use crate::activity::CheckedGuard;
 use crate::disk::MAX_COLD_READS;
 use crate::requests::waiters::CommitOutcome;
 use crate::{FetchError, Isolation, ListedOffset, OffsetReader};
@@ -124,7 +124,7 @@ impl Partition {
     fn look_up_largest(
         &self,
         query: OffsetQuery,
-    ) -> Result<(MutexGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
+    ) -> Result<(CheckedGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
         if let (state, Some(found)) = self.look_up(MAX_TIMESTAMP, query)? {
             return Ok((state, Some(found)));
         }
@@ -149,7 +149,7 @@ impl Partition {
         &self,
         timestamp: i64,
         query: OffsetQuery,
-    ) -> Result<(MutexGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
+    ) -> Result<(CheckedGuard<'_, ReplicaState>, Option<FoundRecord>), FetchError> {
         for _ in 0..MAX_LOOKUPS {
             let lookup = match self.begin_lookup(timestamp, query)? {
                 LookupStart::Lookup(lookup) => lookup,

@@ -1,4 +1,5 @@
 use std::ops::Range;
+use std::sync::Arc;
 
 use raftsman_log::{ColdRead, ReadError, RetentionHold};
 use raftsman_records::{ConsumerLag, ScannedLag};
@@ -20,7 +21,7 @@ pub(crate) struct RecordsAhead {
 
 impl Partition {
     /// The replica's state for metrics; `None` if it is not online.
-    pub fn measure(&self) -> Option<ReplicaMeasures> {
+    pub fn measure(self: &Arc<Self>) -> Option<ReplicaMeasures> {
         let state = self.state.lock();
         let (start, end) = (state.start(), state.log.log_end_offset());
         (state.availability == Availability::Online).then(|| ReplicaMeasures {
@@ -29,8 +30,8 @@ impl Partition {
             size_bytes: state.log.size_in_bytes(),
             log_start_offset: start,
             log_end_offset: end,
-            remote: self.measure_remote(&state),
-            compaction: self.compaction_backlog(&state),
+            remote: self.tiering().measure_remote(&state),
+            compaction: self.compactor().backlog(&state),
             led_until: matches!(state.role, Role::Leader(_)).then_some(state.high_watermark),
         })
     }

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use raftsman_env::sync::MutexGuard;
 use raftsman_log::{Log, LogError, TransactionMarker};
 use raftsman_metadata::LinkState;
 use raftsman_records::{RecordBatch, patch_base_offset_and_epoch};
@@ -12,6 +11,7 @@ use raftsman_replication::IsrProposal;
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset};
 
 use super::{Partition, ReplicaState};
+use crate::activity::CheckedGuard;
 use crate::settings::TopicSettings;
 use crate::{Acks, AppendError, Appended, MirrorChange, MirrorLog, RecordsDeleted};
 
@@ -97,7 +97,7 @@ impl Partition {
         &self,
         based_on: MirrorLog,
         allows: fn(LinkState) -> bool,
-    ) -> Result<MutexGuard<'_, ReplicaState>, AppendError> {
+    ) -> Result<CheckedGuard<'_, ReplicaState>, AppendError> {
         let state = self.state.lock();
         let (leader_epoch, _) = self.writable_epoch(&state, Acks::Leader)?;
         let mirror_epoch = self.settings.read().mirror.as_ref().filter(|it| allows(it.state)).map(|it| it.epoch);

@@ -20,6 +20,7 @@ mod flush_target;
 mod flushing;
 mod following;
 mod inspection;
+mod invariants;
 pub(crate) mod isr_queue;
 mod keeping;
 mod leading;
@@ -28,6 +29,7 @@ mod measuring;
 mod mirroring;
 mod moving;
 mod problems;
+mod quarantining;
 mod queued_work;
 mod reading;
 pub(crate) mod remote;
@@ -45,6 +47,7 @@ use std::time::Duration;
 use raftsman_env::sync::{Mutex, RwLock};
 use raftsman_log::{FlushTicket, Log, LogError, ProducerWait};
 use raftsman_replication::SubscriptionKey;
+use raftsman_replication::epochs::LogEnd;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
 use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
 
@@ -59,11 +62,13 @@ use self::durable_start::DurableStart;
 use self::flush_target::FlushTarget;
 pub(crate) use self::flushing::LogIsOffline;
 pub use self::inspection::ReplicaDescription;
+use self::invariants::CheckedState;
 use self::moving::MoveOut;
 pub(crate) use self::moving::{CopyError, CopyRead, LogVersion};
 pub(crate) use self::problems::LogProblem;
 use self::queued_work::QueuedWork;
 use self::remote::{CopierSlot, RemoteState};
+use self::repairing::RepairState;
 use self::rewrites::Rewrites;
 pub use self::scrubbing::LogExtent;
 pub(crate) use self::scrubbing::ScrubError;
@@ -120,11 +125,10 @@ struct ReplicaState {
     /// too low for the epochs in this log, for example after a metadata backup was restored.
     epoch_request: Option<Box<IsrProposal>>,
     batches: KnownBatches,
-    /// Whether this follower has stopped replicating because its log is corrupt. It then drops out of the ISR, after
-    /// which its log can be replaced.
-    is_withdrawn: bool,
+    repair: RepairState,
     move_out: MoveOut,
     remote: RemoteState,
+    checked: CheckedState,
 }
 
 enum Role {
@@ -195,7 +199,8 @@ impl Partition {
                     pending_view: None,
                     epoch_request: None,
                     batches: KnownBatches::default(),
-                    is_withdrawn: false,
+                    repair: RepairState::default(),
+                    checked: CheckedState::default(),
                     move_out: MoveOut::default(),
                     remote: RemoteState::default(),
                 },
@@ -224,7 +229,7 @@ impl Partition {
             *self.settings.write() = Arc::clone(settings);
             state.remote.mark_changed();
             drop(state);
-            self.queue_copier();
+            self.tiering().queue_copier();
             self.report_invalid_setting();
         }
     }
@@ -398,6 +403,23 @@ impl Partition {
         self.flush_waiters.lock().fail(error);
         state.deletions.fail(error);
         state.readers.wake();
+    }
+
+    /// Whether this is a future replica, whose directory does not have its final name yet.
+    pub fn is_future(&self) -> bool {
+        self.future_path.is_some()
+    }
+
+    pub fn log_end(&self) -> LogEnd {
+        let state = self.state.lock();
+        let position = state.position();
+        LogEnd { start: position.start, end: position.end, last_epoch: state.latest_epoch() }
+    }
+
+    /// Runs `work` on the locked log, unless the replica is closed or offline.
+    pub fn with_open_log<T>(&self, work: impl FnOnce(&mut Log) -> T) -> Option<T> {
+        let mut state = self.state.lock();
+        (state.availability == Availability::Online).then(|| work(&mut state.log))
     }
 }
 

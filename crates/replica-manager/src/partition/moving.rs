@@ -116,21 +116,32 @@ impl From<AppendError> for CopyError {
     }
 }
 
-/// Methods for the source replica of a move.
+/// A replica whose log is copied to another log directory.
+#[derive(Clone, Copy)]
+pub(crate) struct MoveSource<'a> {
+    partition: &'a Arc<Partition>,
+}
+
 impl Partition {
+    pub fn as_move_source(self: &Arc<Self>) -> MoveSource<'_> {
+        MoveSource { partition: self }
+    }
+}
+
+impl MoveSource<'_> {
     /// The settings for the future replica, which has no readers and so needs no tail cache.
-    pub fn settings_for_copy(&self) -> TopicSettings {
-        let mut settings = (**self.settings.read()).clone();
+    pub fn settings_for_copy(self) -> TopicSettings {
+        let mut settings = (**self.partition.settings.read()).clone();
         settings.log.tail_cache_bytes = 0;
         settings
     }
 
-    pub fn set_copied(&self, is_copied: bool) {
-        self.state.lock().move_out.is_copied = is_copied;
+    pub fn set_copied(self, is_copied: bool) {
+        self.partition.state.lock().move_out.is_copied = is_copied;
     }
 
-    pub fn compare_with(&self, copy: LogEnd) -> Result<CopyComparison, CopyError> {
-        let state = self.state.lock();
+    pub fn compare_with(self, copy: LogEnd) -> Result<CopyComparison, CopyError> {
+        let state = self.partition.state.lock();
         state.check_source()?;
         let log = &state.log;
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
@@ -146,13 +157,13 @@ impl Partition {
 
     /// Reads records for the future replica, starting at `from`. Blocks on the disk only if `may_wait` is set.
     pub fn read_for_copy(
-        &self,
+        self,
         from: Offset,
         max_bytes: usize,
         version: LogVersion,
         may_wait: bool,
     ) -> Result<CopyRead, CopyError> {
-        let state = self.state.lock();
+        let state = self.partition.state.lock();
         state.check_source()?;
         let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
         if state.version() != version || from < start {
@@ -175,7 +186,7 @@ impl Partition {
             Ok(Err(cold)) => Ok(CopyRead::Cold(cold)),
             Err(ReadError::OutOfRange { .. }) => Ok(CopyRead::Changed),
             Err(error) => {
-                self.on_read_error(&error);
+                self.partition.on_read_error(&error);
                 Err(CopyError::Source(error.to_string()))
             }
         }
@@ -184,30 +195,30 @@ impl Partition {
     /// Freezes the flushed offset that this replica reports, for at most [`MAX_HOLD`]. The copy in the new log
     /// directory may replace the log only once it has flushed up to that offset. Freezing the offset lets the copy
     /// catch up even while appends continue.
-    pub fn hold_flushes(self: &Arc<Self>) {
-        let mut state = self.state.lock();
+    pub fn hold_flushes(self) {
+        let mut state = self.partition.state.lock();
         let upto = state.position().flushed;
-        state.move_out.held_flushes = Some(HeldFlushes { upto, until: self.core.now() + MAX_HOLD });
+        state.move_out.held_flushes = Some(HeldFlushes { upto, until: self.partition.core.now() + MAX_HOLD });
         drop(state);
-        self.core.housekeeping.leader(Arc::clone(self));
+        self.partition.core.housekeeping.leader(Arc::clone(self.partition));
     }
 
-    pub fn release_flushes(self: &Arc<Self>) {
-        let mut state = self.state.lock();
+    pub fn release_flushes(self) {
+        let mut state = self.partition.state.lock();
         if state.move_out.held_flushes.take().is_some() {
-            self.count_flushed(&mut state);
+            self.partition.count_flushed(&mut state);
         }
     }
 
     /// At the end of a move between log directories, the replica's reported flushed offset is frozen. Unfreezes the
     /// offset if [`MAX_HOLD`] has passed, and otherwise schedules another check.
-    pub(super) fn check_held_flushes(self: &Arc<Self>, state: &mut ReplicaState) {
+    pub(super) fn check_held_flushes(self, state: &mut ReplicaState) {
         let Some(held) = state.move_out.held_flushes else { return };
-        if self.core.now() >= held.until {
+        if self.partition.core.now() >= held.until {
             state.move_out.held_flushes = None;
-            self.count_flushed(state);
+            self.partition.count_flushed(state);
         } else {
-            self.core.housekeeping.leader(Arc::clone(self));
+            self.partition.core.housekeeping.leader(Arc::clone(self.partition));
         }
     }
 
@@ -215,18 +226,18 @@ impl Partition {
     /// The copy must have all records, and its flushed offset and durable log start offset must be at least those of
     /// this replica.
     pub fn take_over(
-        self: &Arc<Self>,
+        self,
         copy: &Arc<Partition>,
         version: LogVersion,
         (directories, index): (&Arc<Directories>, usize),
     ) -> Result<Option<PathBuf>, CopyError> {
-        let old_path = self.path();
+        let old_path = self.partition.path();
         let target = copy.directory();
-        let mut state = self.state.lock();
+        let mut state = self.partition.state.lock();
         let mut next = copy.state.lock();
         state.check_source()?;
         next.check_copy()?;
-        let write = target.disk.begin_write(self.core.now());
+        let write = target.disk.begin_write(self.partition.core.now());
         if state.version() != version || !self.copy_last_records(&state, &mut next)? {
             return Ok(None);
         }
@@ -239,20 +250,20 @@ impl Partition {
         if copied.start != position.start || copied.flushed < position.flushed {
             return Ok(None);
         }
-        let path = target.files.partition_path(&self.topic, self.at.partition);
+        let path = target.files.partition_path(&self.partition.topic, self.partition.at.partition);
         target.files.check_case(&path)?;
         next.log.take_over(&state.log, path)?;
         // Flush the copy, including its rename, before releasing the replica's lock. Until the rename is durable, a
         // crash would bring back the old log, whose recovery may need its entries in the journal. Once the lock is
         // released, the journal could drop those entries.
         if next.log.flushed_offset() < position.flushed
-            && let Err(error) = next.log.flush(self.core.wall_time())
+            && let Err(error) = next.log.flush(self.partition.core.wall_time())
         {
-            target.log_failed(&self.core, &error);
+            target.log_failed(&self.partition.core, &error);
         }
         drop(write);
         std::mem::swap(&mut state.log, &mut next.log);
-        self.directory.move_to(directories, index);
+        self.partition.directory.move_to(directories, index);
         // `next` holds the old log now, which must not be written or checkpointed any more.
         next.availability = Availability::Offline;
         next.log.detach_flushes();
@@ -261,21 +272,21 @@ impl Partition {
         drop(next);
         state.rewrites.count_swap();
         state.move_out = MoveOut::default();
-        self.count_flushed(&mut state);
+        self.partition.count_flushed(&mut state);
         drop(state);
         // Clear the flags, so that flushes can be queued in the new directory. A flush that waits in the old
         // directory's queue never runs if that directory has just gone offline.
-        self.queued.flush.set(false);
-        self.queued.periodic_flush.set(false);
-        self.queue_flush();
+        self.partition.queued.flush.set(false);
+        self.partition.queued.periodic_flush.set(false);
+        self.partition.queue_flush();
         Ok(Some(old_path))
     }
 
     /// Copies the last records of a move: those appended since the copy last read this log. Does so only if they are
     /// few and in memory. Returns whether the copy now has all records.
-    fn copy_last_records(&self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
+    fn copy_last_records(self, state: &ReplicaState, next: &mut ReplicaState) -> Result<bool, CopyError> {
         let end = state.log.log_end_offset();
-        let now = self.core.wall_time();
+        let now = self.partition.core.wall_time();
         let mut left = MAX_LAST_BYTES;
         while next.log.log_end_offset() < end {
             let is_first = left == MAX_LAST_BYTES;
@@ -293,22 +304,22 @@ impl Partition {
     }
 }
 
-/// Methods for the future replica (the copy).
+/// The copy of a replica in another log directory.
+#[derive(Clone, Copy)]
+pub(crate) struct FutureReplica<'a> {
+    partition: &'a Arc<Partition>,
+}
+
 impl Partition {
-    /// Whether this is a future replica, whose directory does not have its final name yet.
-    pub fn is_future(&self) -> bool {
-        self.future_path.is_some()
+    pub fn as_future(self: &Arc<Self>) -> FutureReplica<'_> {
+        FutureReplica { partition: self }
     }
+}
 
-    pub fn log_end(&self) -> LogEnd {
-        let state = self.state.lock();
-        let position = state.position();
-        LogEnd { start: position.start, end: position.end, last_epoch: state.latest_epoch() }
-    }
-
+impl FutureReplica<'_> {
     /// Truncates or resets the copy if it diverges from the source log. Returns true if the logs already agreed.
-    pub fn agree(self: &Arc<Self>, comparison: &CopyComparison) -> Result<bool, CopyError> {
-        let mut state = self.state.lock();
+    pub fn agree(self, comparison: &CopyComparison) -> Result<bool, CopyError> {
+        let mut state = self.partition.state.lock();
         state.check_copy()?;
         match comparison.logs {
             LogComparison::Agree => return Ok(true),
@@ -322,37 +333,37 @@ impl Partition {
                 state.log.adopt_producers(&comparison.producers)?;
             }
         }
-        self.recheck_durable_log_start(&mut state);
+        self.on_cut(&mut state);
         Ok(false)
     }
 
     /// Empties the copy and resets it to offset `at`. Needed after a compaction of the source replica, because the copy
     /// may still have records that the compaction removed.
-    pub fn restart(self: &Arc<Self>, at: Offset, producers: &Bytes) -> Result<(), CopyError> {
-        let mut state = self.state.lock();
+    pub fn restart(self, at: Offset, producers: &Bytes) -> Result<(), CopyError> {
+        let mut state = self.partition.state.lock();
         state.check_copy()?;
         state.log.reset_to(at)?;
         state.log.adopt_producers(producers)?;
-        self.recheck_durable_log_start(&mut state);
+        self.on_cut(&mut state);
         Ok(())
     }
 
+    fn on_cut(self, state: &mut ReplicaState) {
+        state.high_watermark = state.high_watermark.min(state.log.log_end_offset());
+        self.partition.recheck_durable_log_start(state);
+    }
+
     /// Checks that the disk has space for `bytes`, with the same free space requirement as for client writes.
-    pub fn check_space(&self, bytes: usize) -> Result<(), CopyError> {
-        let directory = self.directory();
+    pub fn check_space(self, bytes: usize) -> Result<(), CopyError> {
+        let directory = self.partition.directory();
         if directory.has_space(bytes, true) { Ok(()) } else { Err(CopyError::Full(directory.path.clone())) }
     }
 
-    pub fn append_copied(
-        self: &Arc<Self>,
-        chunks: Vec<Bytes>,
-        log_start_offset: Offset,
-        high_watermark: Offset,
-    ) -> Result<(), CopyError> {
-        let mut state = self.state.lock();
+    pub fn append(self, chunks: Vec<Bytes>, log_start_offset: Offset, high_watermark: Offset) -> Result<(), CopyError> {
+        let mut state = self.partition.state.lock();
         state.check_copy()?;
-        let now = self.core.wall_time();
-        let write = self.directory().disk.begin_write(self.core.now());
+        let now = self.partition.core.wall_time();
+        let write = self.partition.directory().disk.begin_write(self.partition.core.now());
         for chunk in chunks {
             state.log.append_catching_up(chunk, high_watermark, now)?;
         }
@@ -361,31 +372,31 @@ impl Partition {
         let start = log_start_offset.min(state.log.log_end_offset());
         if start > state.log.log_start_offset() {
             state.log.advance_log_start_offset(start, now)?;
-            self.on_log_start_moved(&mut state);
+            self.partition.on_log_start_moved(&mut state);
         }
         Ok(())
     }
 
     /// Flushes the copy on this thread.
-    pub fn flush_copy(self: &Arc<Self>) -> Result<(), CopyError> {
+    pub fn flush(self) -> Result<(), CopyError> {
         let ticket = {
-            let mut state = self.state.lock();
+            let mut state = self.partition.state.lock();
             state.check_copy()?;
             state.log.begin_flush()
         };
         let Some(ticket) = ticket else { return Ok(()) };
         crate::disk::log_sync_error(ticket.sync());
-        let mut state = self.state.lock();
+        let mut state = self.partition.state.lock();
         state.check_copy()?;
         state.log.complete_flush(ticket)?;
-        self.update_durable_log_start(&mut state);
+        self.partition.update_durable_log_start(&mut state);
         Ok(())
     }
 
     /// Closes a future replica. Returns false if it has already replaced the current replica or its
     /// directory has failed. The caller must not delete the files in those cases.
-    pub fn end_copy(&self) -> bool {
-        let mut state = self.state.lock();
+    pub fn end(self) -> bool {
+        let mut state = self.partition.state.lock();
         let was_online = state.availability == Availability::Online;
         if was_online {
             state.availability = Availability::Closed;

@@ -103,7 +103,7 @@ impl Partition {
         fetched: Fetched,
     ) -> Result<Fetched, FetchError> {
         match source {
-            Source::Remote(log, local_start) => self.fetch_remote(&log, local_start, read, fetched),
+            Source::Remote(log, local_start) => self.tiering().fetch_remote(&log, local_start, read, fetched),
             _ => Ok(fetched),
         }
     }
@@ -296,6 +296,10 @@ impl Partition {
     ) -> Result<&'a LeaderRole, FetchError> {
         self.check_epoch(state, current)?;
         self.serving(state).map(|(leader, _)| leader).ok_or(FetchError::NotLeaderOrFollower)
+    }
+
+    pub(super) fn wake_readers(&self) {
+        self.state.lock().readers.wake();
     }
 }
 

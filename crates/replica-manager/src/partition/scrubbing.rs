@@ -55,10 +55,22 @@ impl ReplicaState {
     }
 }
 
+/// Verifies a replica's files.
+#[derive(Clone, Copy)]
+pub(crate) struct Scrub<'a> {
+    partition: &'a Arc<Partition>,
+}
+
 impl Partition {
+    pub fn scrub(self: &Arc<Self>) -> Scrub<'_> {
+        Scrub { partition: self }
+    }
+}
+
+impl Scrub<'_> {
     /// Returns the log's offsets and size, or `None` if the replica is not online.
-    pub fn extent(&self) -> Option<LogExtent> {
-        let state = self.state.lock_for_visit();
+    pub fn extent(self) -> Option<LogExtent> {
+        let state = self.partition.state.lock_for_visit();
         let log = &state.log;
         (state.availability == Availability::Online).then(|| LogExtent {
             log_start_offset: log.log_start_offset(),
@@ -73,12 +85,12 @@ impl Partition {
     }
 
     /// Verifies the segment that contains `offset`, and calls `visit` for each batch. Reads without the replica's lock.
-    pub fn scrub_segment(
-        self: &Arc<Self>,
+    pub fn verify_segment(
+        self,
         offset: Offset,
         visit: &mut dyn FnMut(&BatchHeader) -> ControlFlow<()>,
     ) -> Result<ScrubbedSegment, ScrubError> {
-        let state = self.state.lock_for_visit();
+        let state = self.partition.state.lock_for_visit();
         if state.availability != Availability::Online || state.log.offline_error().is_some() {
             return Err(ScrubError::Offline);
         }
@@ -91,7 +103,7 @@ impl Partition {
             read_bytes += header.size_in_bytes() as u64;
             visit(header)
         });
-        self.core.scrubber.read_bytes.add(read_bytes);
+        self.partition.core.scrubber.read_bytes.add(read_bytes);
         let offsets = scrub.offsets.clone();
         let is_active = scrub.is_active;
         let next = (!is_active).then_some(offsets.end);
@@ -106,7 +118,7 @@ impl Partition {
                 scrubbed.has_new_index = true;
             }
             Ok(ScrubVerdict::Corrupt(cause)) => {
-                self.report_corruption(scrubbed.offsets.start, &cause);
+                self.partition.report_corruption(scrubbed.offsets.start, &cause);
                 return Err(ScrubError::Corrupt { cause, next });
             }
             Err(error) => return Err(self.on_scrub_error(&error, next)),
@@ -115,41 +127,33 @@ impl Partition {
     }
 
     /// Verifies the log's auxiliary files, such as producer snapshots. Returns how many had to be rebuilt.
-    pub fn scrub_side_files(self: &Arc<Self>) -> Result<usize, ScrubError> {
+    pub fn verify_side_files(self) -> Result<usize, ScrubError> {
         self.rebuild(None, |state| state.log.restore_side_files())
     }
 
-    /// Schedules the rebuild of an index of aborted transactions. The caller may hold the replica's lock.
-    pub(super) fn report_corrupt_index(&self, error: &StorageError) {
-        if self.queued.index_rebuild.claim() {
-            tracing::warn!(partition = %self.name(), "an index will be rebuilt: {error}");
-        }
-        self.state.mark_active();
-    }
-
-    pub(super) fn rebuild_corrupt_index(self: &Arc<Self>) {
-        if self.queued.index_rebuild.take() {
+    pub(super) fn rebuild_corrupt_index(self) {
+        if self.partition.queued.index_rebuild.take() {
             // The error can be ignored: it is already reported, and the next read of the index
             // schedules another rebuild.
-            let _ = self.scrub_side_files();
+            let _ = self.verify_side_files();
         }
     }
 
     /// Whether the segment that ends at offset `end` may have been replaced or deleted during the scrub. `version` is
     /// an earlier result of `file_version`, which is compared with the current one.
-    fn has_changed(&self, version: (u64, u64, u64), end: Option<Offset>) -> bool {
-        let state = self.state.lock_for_visit();
+    fn has_changed(self, version: (u64, u64, u64), end: Option<Offset>) -> bool {
+        let state = self.partition.state.lock_for_visit();
         state.file_version() != version
             || state.availability != Availability::Online
             || end.is_some_and(|end| end <= state.log.log_start_offset())
     }
 
     fn rebuild(
-        self: &Arc<Self>,
+        self,
         next: Option<Offset>,
         rebuild: impl FnOnce(&mut ReplicaState) -> Result<usize, ReadError>,
     ) -> Result<usize, ScrubError> {
-        let mut state = self.state.lock_for_visit();
+        let mut state = self.partition.state.lock_for_visit();
         if state.availability != Availability::Online {
             return Err(ScrubError::Offline);
         }
@@ -158,13 +162,13 @@ impl Partition {
         let files = rebuilt.map_err(|error| match &error {
             ReadError::Storage(error) if error.unreadable_segment().is_none() => self.on_scrub_error(error, next),
             _ => {
-                self.on_read_error(&error);
+                self.partition.on_read_error(&error);
                 ScrubError::Corrupt { cause: error.to_string(), next }
             }
         })?;
         if files > 0 {
-            self.core.scrubber.rebuilt_files.add(files as u64);
-            self.queue_flush();
+            self.partition.core.scrubber.rebuilt_files.add(files as u64);
+            self.partition.queue_flush();
         }
         Ok(files)
     }
@@ -172,13 +176,13 @@ impl Partition {
     /// Records an I/O error that the scrubber encountered, but leaves the log directory online. The scrubber reads data
     /// that clients may never read. If its errors took the directory offline, one such file would do so again
     /// after every restart.
-    fn on_scrub_error(&self, error: &StorageError, next: Option<Offset>) -> ScrubError {
+    fn on_scrub_error(self, error: &StorageError, next: Option<Offset>) -> ScrubError {
         if error.is_transient() {
             return ScrubError::Retry(error.to_string());
         }
-        let cause = format!("{error}; check the disk, then run raftsman verify --topic {}", self.topic);
-        tracing::error!(partition = %self.name(), "the scrub has failed: {cause}");
-        self.core.scrubber.failures.lock().insert(self.at, cause.clone());
+        let cause = format!("{error}; check the disk, then run raftsman verify --topic {}", self.partition.topic);
+        tracing::error!(partition = %self.partition.name(), "the scrub has failed: {cause}");
+        self.partition.core.scrubber.failures.lock().insert(self.partition.at, cause.clone());
         ScrubError::Failed { cause, next }
     }
 }

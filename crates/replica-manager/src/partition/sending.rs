@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use raftsman_log::{ColdRead, ReadData};
+use raftsman_log::{ColdRead, Log, ReadData};
 use raftsman_metadata::ThrottledSide;
 use raftsman_records::{Chunks, split_batches};
 use raftsman_replication::{Durability, LeaderEvent, SubscriptionKey};
 use raftsman_rpc::replica as pb;
-use raftsman_types::{BrokerId, MonotonicTime, Offset, TopicIdPartition};
+use raftsman_types::{BrokerId, ErrorCode, MonotonicTime, Offset, TopicIdPartition};
 
+use super::core::SendStream;
 use super::leading::producers_for;
 use super::{LeaderRole, Partition, Role};
 use crate::conditions::events::Event;
@@ -169,6 +170,18 @@ impl Partition {
             }
             max_bytes => Ok(SendLimit { max_bytes, counts, can_wait }),
         }
+    }
+
+    /// Ends a subscription, and tells the follower to copy the log again because of gaps below `compacted_upto`.
+    pub(super) fn request_recopy(&self, log: &Log, stream: &SendStream, key: SubscriptionKey, compacted_upto: Offset) {
+        let start = log.log_start_offset();
+        if self.core.findings.has_any(self.at) {
+            // This leader's log has corruption, so do not request a new copy. The follower would be unable to complete
+            // the copy, and the repair may need the follower's records.
+            return stream.reject(key.subscription, ErrorCode::KafkaStorageError, start);
+        }
+        let error = ErrorCode::OffsetOutOfRange;
+        stream.reject_with_producers(key.subscription, error, start, log.producers_below(start), Some(compacted_upto));
     }
 }
 

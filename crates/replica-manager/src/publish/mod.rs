@@ -192,7 +192,7 @@ impl Publisher<'_> {
                 recorded_directory(state, me).unwrap_or(DirectoryId::ZERO),
             );
         }
-        partition.set_remote_log(image.remote_logs.get(&at));
+        partition.tiering().set_remote_log(image.remote_logs.get(&at));
         if state.leader.is_some() {
             core.incidents.withdraw(at, &Incident::Leaderless(REPLICA_UNCONFIRMED));
         }

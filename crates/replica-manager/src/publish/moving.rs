@@ -121,7 +121,7 @@ fn directory_at(directories: &LogDirectories, path: &str) -> Result<usize, MoveR
 fn create_copy(
     core: &Arc<Core>,
     memory: &LogMemory,
-    replica: &Partition,
+    replica: &Arc<Partition>,
     to: &Arc<Directory>,
 ) -> Result<Arc<Partition>, MoveReplicaError> {
     let name = || to.path.display().to_string();
@@ -135,7 +135,7 @@ fn create_copy(
     }
     let path = to.files.future_path(&replica.topic, replica.at.partition, replica.at.topic_id);
     let path = path.map_err(|error| failed(&error))?.ok_or(MoveReplicaError::NameTooLong)?;
-    let settings = replica.settings_for_copy();
+    let settings = replica.as_move_source().settings_for_copy();
     let fs = Arc::clone(to.files.file_system());
     let opened = Log::open(fs, path, replica.at.topic_id, settings.log.clone(), false, 0, core.wall_time());
     match opened {
@@ -154,7 +154,7 @@ fn create_copy(
 pub(super) fn end_move(replicas: &Replicas, at: TopicIdPartition) {
     while let Some(copy) = replicas.moves.copy_of(at) {
         let replica = replicas.partitions.get(at);
-        if replicas.moves.remove_copy(&replicas.core, replica.as_deref(), &copy) {
+        if replicas.moves.remove_copy(&replicas.core, replica.as_ref(), &copy) {
             tracing::info!(
                 partition = %copy.name(),
                 to = %copy.directory().path.display(),

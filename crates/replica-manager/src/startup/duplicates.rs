@@ -48,7 +48,7 @@ pub(super) fn resolve_duplicates(replicas: &Replicas, image: &CurrentImage) {
         replicas.partitions.remove(at);
         if let Candidate::Open(replica) = &chosen {
             replicas.moves.forget(replica);
-            replica.set_copied(false);
+            replica.as_move_source().set_copied(false);
             replica.set_settings(&image.settings(at.topic_id, &core.config));
             replicas.partitions.insert(Arc::clone(replica));
         }
@@ -84,7 +84,7 @@ fn close_unused(moves: &Moves, other: &Candidate, chosen: &Candidate) -> UnusedC
     let is_redundant = offsets.is_empty() || (chosen.offsets().start <= offsets.start && chosen.agrees_with(other));
     match other {
         Candidate::Open(copy) => {
-            copy.end_copy();
+            copy.as_future().end();
             moves.forget(copy);
         }
         Candidate::Kept(directory, kept) => {
@@ -172,7 +172,7 @@ impl Candidate {
         let (Candidate::Open(own), Candidate::Open(other)) = (self, other) else { return false };
         let end = other.log_end();
         end.last_epoch != LeaderEpoch::NONE
-            && own.compare_with(end).is_ok_and(|it| matches!(it.logs, LogComparison::Agree))
+            && own.as_move_source().compare_with(end).is_ok_and(|it| matches!(it.logs, LogComparison::Agree))
     }
 
     /// Whether this log continues `other`: it ends later and does not diverge. Unless `other` is empty, this log must

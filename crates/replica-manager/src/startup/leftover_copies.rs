@@ -19,7 +19,7 @@ use crate::startup::duplicates::resolve_duplicates;
 /// replicas is paused until the moves are finished or cancelled.
 pub(super) fn take_copies(partitions: &Partitions, moves: &Moves, copies: Vec<Arc<Partition>>) {
     for copy in &copies {
-        partitions.with(copy.at, |replica| replica.set_copied(true));
+        partitions.with(copy.at, |replica| replica.as_move_source().set_copied(true));
     }
     moves.found(copies);
 }
@@ -36,7 +36,7 @@ pub(crate) fn resolve_copies(replicas: &Replicas, image: &CurrentImage) {
             // The source replica is lost, or its log directory has failed. Keep the copy, so that `adopt_copy` can
             // replace the source replica with it.
             (None, true) => {}
-            (replica, false) => discard_copy(&replicas.core, &replicas.moves, &copy, replica.as_deref()),
+            (replica, false) => discard_copy(&replicas.core, &replicas.moves, &copy, replica.as_ref()),
         }
     }
 }
@@ -52,16 +52,16 @@ fn continue_move(replicas: &Replicas, replica: Arc<Partition>, copy: Arc<Partiti
         return discard_copy(&replicas.core, &replicas.moves, &copy, Some(&replica));
     }
     tracing::info!(partition = %replica.name(), to = %copy.directory().path.display(), "resuming the replica's move to another log directory");
-    copy.set_settings(&Arc::new(replica.settings_for_copy()));
-    replica.set_copied(true);
+    copy.set_settings(&Arc::new(replica.as_move_source().settings_for_copy()));
+    replica.as_move_source().set_copied(true);
     replicas.begin_move(replica, copy, to);
 }
 
 /// Removes a future replica that is not needed.
-fn discard_copy(core: &Core, moves: &Moves, copy: &Arc<Partition>, replica: Option<&Partition>) {
-    copy.end_copy();
+fn discard_copy(core: &Core, moves: &Moves, copy: &Arc<Partition>, replica: Option<&Arc<Partition>>) {
+    copy.as_future().end();
     moves.forget(copy);
-    replica.inspect(|replica| replica.set_copied(moves.copy_of(copy.at).is_some()));
+    replica.inspect(|replica| replica.as_move_source().set_copied(moves.copy_of(copy.at).is_some()));
     copy.directory().retire(core, &[copy.path()], Duration::ZERO);
 }
 
@@ -71,7 +71,7 @@ fn discard_copy(core: &Core, moves: &Moves, copy: &Arc<Partition>, replica: Opti
 pub(crate) fn adopt_copy(core: &Core, moves: &Moves, copy: &Arc<Partition>, path: &Path) -> Option<Offset> {
     let directory = copy.directory();
     let flushed_offset = copy.snapshot().flushed_offset;
-    if !copy.end_copy() {
+    if !copy.as_future().end() {
         return None;
     }
     moves.forget(copy);

@@ -48,7 +48,7 @@ fn copies_that_have_diverged_are_both_kept_whichever_is_longer() {
         let mut broker = broker_with_old_records();
         with_second_copy(&mut broker, |broker| (0..count).for_each(|_| broker.produce("new")));
         assert_eq!((broker.values().len(), strays(&broker)), (count, [1, 0]));
-        let settings = broker.replicas.manager().partition(AT).unwrap().settings_for_copy();
+        let settings = broker.replicas.manager().partition(AT).unwrap().as_move_source().settings_for_copy();
         assert_eq!((settings.log.retention_ms, settings.log.segment_bytes), (-1, 1000));
     }
 }

@@ -242,6 +242,9 @@ fn a_copy_that_starts_again_still_knows_the_producers_of_deleted_batches() {
         broker.settle();
     }
     assert_eq!((broker.place(), broker.copies()), (PathBuf::from("/b"), 0));
+    // The copy has taken over the producers in memory, so only a restart shows what it has stored.
+    broker.restart(false);
+    broker.settle();
     assert!(append(&broker, 7).unwrap().duplicate);
 }
 

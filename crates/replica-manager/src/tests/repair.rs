@@ -231,7 +231,7 @@ fn only_quarantined_files_with_a_verified_copy_give_way_on_a_full_disk() {
     cluster.produce(1, Acks::All, &[&value(0)]).unwrap();
     let replace = |cluster: &Cluster| {
         let replica = cluster.manager(2).partition(AT).unwrap();
-        assert!(replica.withdraw());
+        assert!(replica.repair().withdraw());
         cluster.controller.elect(1, &[1]);
         assert!(end_withdrawal(&cluster.manager(2).inner, &replica, true));
     };
@@ -322,7 +322,7 @@ fn a_differently_compacted_range_is_not_used_while_the_leader_is_away() {
     let paused = manager.inner.core.findings.repairs.blocking_lock();
     set(&cluster, "cleanup.policy", "compact");
     await_condition("broker 3 has compacted its log", || {
-        cluster.manager(3).partition(AT).unwrap().extent().unwrap().compacted_offset >= 8
+        cluster.manager(3).partition(AT).unwrap().scrub().extent().unwrap().compacted_offset >= 8
     });
     await_status(&cluster, 2, |status| !status.findings.is_empty());
     cluster.stop(1);
@@ -405,7 +405,13 @@ fn a_read_error_is_repaired_from_another_replica_or_passes_without_one() {
         cluster.manager(1).partition(AT).unwrap().sync_files();
         memory.set_unreadable(&segment(&cluster, 1, 5), 300..301).unwrap();
         assert!(
-            cluster.manager(1).partition(AT).unwrap().scrub_segment(5, &mut |_| ControlFlow::Continue(())).is_err()
+            cluster
+                .manager(1)
+                .partition(AT)
+                .unwrap()
+                .scrub()
+                .verify_segment(5, &mut |_| ControlFlow::Continue(()))
+                .is_err()
         );
         if brokers == 1 {
             await_status(&cluster, 1, |status| status.findings.iter().any(|finding| finding.is_unrecoverable));
@@ -486,7 +492,7 @@ fn a_new_copy_waits_until_the_quarantine_has_made_space() {
     memory.open(Path::new("/ballast"), OpenMode::Create).unwrap().preallocate(905 << 20).unwrap();
     memory.set_capacity(Some(1000 << 20));
     let replica = follower.partition(AT).unwrap();
-    assert!(replica.withdraw());
+    assert!(replica.repair().withdraw());
     cluster.controller.elect(1, &[1]);
     let received = follower.core().metrics.replicated_in.get();
     assert!(end_withdrawal(&follower.inner, &replica, true));

@@ -136,7 +136,7 @@ fn assign(cluster: &Cluster, brokers: &[i32]) {
 fn lead_with_new_copy(cluster: &mut Cluster, gap: Range<Offset>) {
     let stored = replica(cluster, 1).stored_batches().concat();
     let batches = split_batches(stored.into(), false).map(Result::unwrap);
-    assert!(replica(cluster, 2).withdraw());
+    assert!(replica(cluster, 2).repair().withdraw());
     replica(cluster, 2).with_open_log(|log| {
         log.reset_to(0).unwrap();
         for batch in batches.filter(|batch| !gap.contains(&batch.base_offset())) {

@@ -95,7 +95,7 @@ pub(crate) fn review_quarantine(replicas: &Replicas) {
             }
         }
         let copy = replicas.partitions.responsive(entry.files.at).filter(|_| !is_needed).zip(entry.last_batch);
-        entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.has_committed(offset, epoch));
+        entry.is_redundant = copy.is_some_and(|(copy, (offset, epoch))| copy.repair().has_committed(offset, epoch));
         let is_replaced = entry.is_redundant && entry.files.kind == QuarantineKind::Replaced;
         let is_deleted = core.current_image().is_some_and(|image| image.topic(entry.files.at.topic_id).is_none());
         let is_due = is_replaced

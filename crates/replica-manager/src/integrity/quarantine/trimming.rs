@@ -157,7 +157,7 @@ async fn read_leader(
     let replica =
         replicas.partitions.responsive(at).filter(|_| !replicas.core.findings.has_any(at)).ok_or(NOT_INTACT)?;
     let read = move || {
-        let copy = replica.read_range(offsets, PAGE_BYTES).map_err(|error| error.to_string())?;
+        let copy = replica.repair().read_range(offsets, PAGE_BYTES).map_err(|error| error.to_string())?;
         Ok(RangeResponse { copy, is_intact: true, log_start: replica.log_end().start })
     };
     blocking(&*replicas.drivers, read).await

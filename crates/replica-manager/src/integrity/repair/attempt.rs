@@ -208,7 +208,7 @@ impl Attempt<'_> {
         }
         let mut wanted = target.repair.lock().missing();
         while let Some(range) = wanted.pop() {
-            match target.partition.read_remote_range(range.clone(), PAGE_BYTES).await {
+            match target.partition.tiering().read_remote_range(range.clone(), PAGE_BYTES).await {
                 Ok(copy) => wanted.extend(self.fill(target, range, copy).await?),
                 Err(error) => {
                     sources.unavailable = Some(format!("the object storage may have the records, but {error}"));
@@ -280,7 +280,7 @@ impl Attempt<'_> {
                 return Ok(None);
             }
             let repair = repair.lock();
-            partition.swap_repaired(&repair, repair.write(core.wall_time())?).map(Some)
+            partition.repair().swap(&repair, repair.write(core.wall_time())?).map(Some)
         });
         match swapped.await.map_err(|error| self.on_error(&target.partition, &error))? {
             Some(true) => Ok(()),
@@ -334,7 +334,7 @@ impl Attempt<'_> {
 /// Scans a segment on disk and returns the state for its repair, or `None` if the segment is intact
 /// or no longer exists.
 fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<SegmentRepair>, LogError> {
-    let Some(mut repair) = partition.begin_repair(base_offset)? else { return Ok(None) };
+    let Some(mut repair) = partition.repair().begin(base_offset)? else { return Ok(None) };
     if repair.scan()? {
         // Discard the result if the segment was replaced or deleted during the scan, because the scan may have read the
         // wrong file.
@@ -347,7 +347,7 @@ fn scan(partition: &Arc<Partition>, base_offset: Offset) -> Result<Option<Segmen
     }
     // The scan found no corruption. The read that reported this segment may have failed because of a wrong index entry
     // or a corrupt page in memory, so rebuild the indexes.
-    match partition.rebuild_segment_indexes(base_offset) {
+    match partition.repair().rebuild_indexes(base_offset) {
         Some(Err(ReadError::Corrupt { .. })) => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) if error.unreadable_segment().is_some() => Ok(Some(repair)),
         Some(Err(ReadError::Storage(error))) => Err(error.into()),

@@ -76,9 +76,9 @@ async fn repair_object(
         findings.remove((at, offset));
         return Ok(Vec::new());
     };
-    let examined = partition.examine_object(offset).await.map_err(|error| error.to_string())?;
+    let examined = partition.tiering().examine_object(offset).await.map_err(|error| error.to_string())?;
     if !matches!(&examined, Examined::Corrupt(repair) if repair.offsets().start == offset) {
-        partition.mark_object(offset, false).await;
+        partition.tiering().mark_object(offset, false).await;
         findings.remove((at, offset));
     }
     let Examined::Corrupt(mut repair) = examined else { return Ok(Vec::new()) };
@@ -93,7 +93,7 @@ async fn repair_object(
             Ok(repair.missing())
         }
         Err(obstacle) => {
-            partition.mark_object(key.1, true).await;
+            partition.tiering().mark_object(key.1, true).await;
             findings.confirm(key, repair.missing());
             postpone(&replicas.core, findings, key, obstacle);
             Ok(Vec::new())
@@ -123,11 +123,11 @@ async fn replace_object(
     if !repair.missing().iter().all(is_given_up) {
         return Err(if repair.is_piece() { Obstacle::NoIntactCopy } else { Obstacle::NoManifest });
     }
-    let replaced = partition.replace_object(repair).await;
+    let replaced = partition.tiering().replace_object(repair).await;
     if replaced.is_err() {
         // The replacement may have failed because the next object is corrupt too, since rebuilding an index can
         // read that object. Examine it, so that any corruption there is found.
-        drop(partition.examine_object(repair.offsets().end).await);
+        drop(partition.tiering().examine_object(repair.offsets().end).await);
     }
     replaced.map_err(|error| Obstacle::Waiting(error.to_string()))
 }

@@ -45,7 +45,7 @@ pub(super) async fn recopy(
     state: &PartitionImage,
     leader: BrokerId,
 ) -> Result<(), Obstacle> {
-    let outcome = match partition.withdraw() {
+    let outcome = match partition.repair().withdraw() {
         true => report_corrupt_replica(&replicas.core, &*replicas.drivers, partition, state, leader).await,
         false => Err("it leads the partition".to_owned()),
     };

@@ -14,7 +14,7 @@ use crate::replicas::Replicas;
 pub(crate) fn end_withdrawal(replicas: &Replicas, replica: &Arc<Partition>, has_left_isr: bool) -> bool {
     let mut publisher = Publisher::lock(replicas);
     let at = replica.at;
-    replica.end_withdrawal();
+    replica.repair().end_withdrawal();
     let Some(image) = publisher.current_image() else { return false };
     let is_replaced = has_left_isr && publisher.is_ready_for_replacement(replica);
     if is_replaced {

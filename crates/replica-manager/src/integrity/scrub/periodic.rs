@@ -83,7 +83,7 @@ impl<'a> Pass<'a> {
 
     fn run(mut self, mut replicas: Vec<Arc<Partition>>) -> ScrubProgress {
         replicas.retain(|replica| Arc::ptr_eq(replica.directory(), self.directory));
-        let extents = replicas.iter().filter_map(|replica| replica.extent());
+        let extents = replicas.iter().filter_map(|replica| replica.scrub().extent());
         self.total_bytes = extents.map(|extent| extent.size_bytes + SEGMENT_COST_BYTES).sum();
         // Hold weak references, because a pass takes days and must not keep deleted replicas in memory.
         let ranked = |replica: Arc<Partition>| (rank(self.directory.id, replica.at), Arc::downgrade(&replica));
@@ -111,7 +111,9 @@ impl<'a> Pass<'a> {
 
     fn scrub_replica(&mut self, replica: &Arc<Partition>, rank: u32, from: Offset) -> ControlFlow<()> {
         // Scrub only up to the current log end offset, because producers may append faster than the scrubber reads.
-        let Some(end) = replica.extent().map(|extent| extent.log_end_offset) else { return ControlFlow::Continue(()) };
+        let Some(end) = replica.scrub().extent().map(|extent| extent.log_end_offset) else {
+            return ControlFlow::Continue(());
+        };
         if from == 0 {
             self.core.scrubber.failures.lock().remove(&replica.at);
         }
@@ -125,7 +127,8 @@ impl<'a> Pass<'a> {
             }
             self.pace(SEGMENT_COST_BYTES)?;
             attempts += 1;
-            next = match replica.scrub_segment(offset, &mut |header| self.pace(header.size_in_bytes() as u64)) {
+            next = match replica.scrub().verify_segment(offset, &mut |header| self.pace(header.size_in_bytes() as u64))
+            {
                 Ok(segment) => (!segment.is_active).then_some(segment.offsets.end),
                 Err(ScrubError::Corrupt { next, .. } | ScrubError::Failed { next, .. }) => {
                     is_intact = false;
@@ -143,7 +146,7 @@ impl<'a> Pass<'a> {
         }
         // Check the derived files, such as transaction indexes and snapshots, only if the replica's batches are intact.
         // A corrupt derived file can be rebuilt only from intact batches.
-        match is_intact.then(|| replica.scrub_side_files()) {
+        match is_intact.then(|| replica.scrub().verify_side_files()) {
             Some(Err(ScrubError::Retry(cause))) => self.skip(replica, &cause),
             _ => ControlFlow::Continue(()),
         }

@@ -156,9 +156,10 @@ pub(crate) fn verify(
     for step in steps {
         let mut verified = Verified { next_offset: step.next_offset, ..Verified::default() };
         let finding = findings.iter().filter(|finding| finding.at == step.at).max_by_key(|it| it.is_unrecoverable);
-        let replica = replicas.partitions.responsive(step.at).and_then(|replica| Some((replica.extent()?, replica)));
+        let replica =
+            replicas.partitions.responsive(step.at).and_then(|replica| Some((replica.scrub().extent()?, replica)));
         verified.extent = replica.as_ref().map(|(extent, _)| *extent).unwrap_or_default();
-        verified.extent.size_bytes += replica.as_ref().map_or(0, |(_, replica)| replica.examined_bytes());
+        verified.extent.size_bytes += replica.as_ref().map_or(0, |(_, replica)| replica.tiering().examined_bytes());
         verified.problem = match (finding, replica) {
             (Some(finding), _) if finding.is_unrecoverable => {
                 Some(VerifyProblem::Unrecoverable(finding.message.clone()))
@@ -224,7 +225,7 @@ fn verify_piece(
     // Spawn a task instead of polling the future directly in `block_on`. At runtime shutdown a task is cancelled,
     // whereas a directly polled timer would panic.
     let replica = Arc::clone(replica);
-    let task = runtime.spawn(async move { replica.examine_object(offset).await });
+    let task = runtime.spawn(async move { replica.tiering().examine_object(offset).await });
     match runtime.block_on(task).map_err(|_| ScrubError::Stopped)? {
         Ok(Examined::Intact(None)) => Ok(Offset::MAX),
         Ok(Examined::Intact(Some(piece))) => {
@@ -240,7 +241,7 @@ impl Verified {
     /// Hashes the next records that a `read_committed` consumer would get.
     fn scan_keys(
         &mut self,
-        replica: &Partition,
+        replica: &Arc<Partition>,
         step: &VerifyStep,
         scan: &KeyScan,
         deadline: Instant,
@@ -248,7 +249,7 @@ impl Verified {
     ) -> Result<(), ScrubError> {
         loop {
             let (data, aborted) = replica.read_stable(self.next_offset..step.stable_offset, step.compared.end)?;
-            self.extent = replica.extent().ok_or(ScrubError::Offline)?;
+            self.extent = replica.scrub().extent().ok_or(ScrubError::Offline)?;
             let mut filter = AbortedFilter::new(aborted);
             for batch in data.chunks.iter().flat_map(|chunk| split_batches(chunk.clone(), false)) {
                 let batch = batch.map_err(|error| ScrubError::Retry(error.to_string()))?;
@@ -300,7 +301,7 @@ impl Verified {
             let mut next = self.clone();
             let mut expected = self.next_offset.max(self.extent.log_start_offset);
             let mut aborted = AbortedWindow::default();
-            let segment = replica.scrub_segment(self.next_offset, &mut |header| {
+            let segment = replica.scrub().verify_segment(self.next_offset, &mut |header| {
                 next.add(header, &mut expected, step);
                 next.add_outcome(header, replica, &mut aborted, step);
                 if pace(header.size_in_bytes() as u64) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -317,7 +318,7 @@ impl Verified {
             next.next_offset = next.next_offset.max(segment.offsets.end);
             // Read the log's bounds again. Retention may have deleted segments before they were verified, and the
             // result must show the range that still exists.
-            let extent = replica.extent().ok_or(ScrubError::Offline)?;
+            let extent = replica.scrub().extent().ok_or(ScrubError::Offline)?;
             // Compaction may have replaced the index while the scrub was reading the old segment.
             if aborted.end.is_some() && extent.swaps != self.extent.swaps {
                 next.rewritten_offset = segment.offsets.end;
@@ -325,7 +326,7 @@ impl Verified {
             next.extent = LogExtent { is_compacted: extent.is_compacted || next.extent.is_compacted, ..extent };
             *self = next;
             if segment.is_active || self.next_offset > step.compared.end {
-                self.rebuilt_files += replica.scrub_side_files()?;
+                self.rebuilt_files += replica.scrub().verify_side_files()?;
                 self.is_complete = true;
             }
             if self.is_complete || Instant::now() >= deadline {

@@ -9,7 +9,7 @@ use raftsman_metadata::{RemoteLog, RemoteLogChange, RemoteLogRequest};
 use raftsman_types::{ErrorCode, LeaderEpoch, Offset, TopicIdPartition};
 use tokio::sync::Notify;
 
-use super::Remote;
+use super::{Remote, Tiering};
 use crate::conditions::retries::COMMIT_REMOTE;
 use crate::partition::{Partition, ReplicaState};
 use crate::{DeleteRecordsError, IsrChangeFailure, RecordsDeleted};
@@ -113,17 +113,17 @@ impl ReplicaState {
     }
 }
 
-impl Partition {
+impl Tiering<'_> {
     /// Sends a change of the remote log to the controller, and waits until the change is applied or obsolete. Returns
     /// `Some` with the partition's current remote log (itself an `Option`), or `None` if the leader epoch has ended.
     pub(super) async fn commit_remote(
-        self: &Arc<Self>,
+        self,
         remote: &Remote,
         leader_epoch: LeaderEpoch,
         change: RemoteLogChange,
     ) -> Option<Option<RemoteLog>> {
-        let request = RemoteLogRequest { at: self.at, leader_epoch, change };
-        remote.commits.push(self, request.clone());
+        let request = RemoteLogRequest { at: self.partition.at, leader_epoch, change };
+        remote.commits.push(self.partition, request.clone());
         let current = |state: &ReplicaState| {
             (state.copying_epoch() == Some(leader_epoch)).then(|| state.remote.log.as_deref().cloned())
         };
@@ -133,17 +133,17 @@ impl Partition {
     /// Begins DeleteRecords on a tiered topic. The local records are deleted once the metadata has the new
     /// start offset.
     pub(in crate::partition) fn request_remote_start(
-        self: &Arc<Self>,
+        self,
         deleted: RecordsDeleted,
     ) -> Result<RecordsDeleted, DeleteRecordsError> {
-        let remote = self.core.remote.as_ref().ok_or(DeleteRecordsError::Storage)?;
-        remote.commits.push(self, self.start_request(deleted));
+        let remote = self.partition.core.remote.as_ref().ok_or(DeleteRecordsError::Storage)?;
+        remote.commits.push(self.partition, self.start_request(deleted));
         Ok(deleted)
     }
 
     /// Waits until the metadata has the start offset requested by [`request_remote_start`](Self::request_remote_start),
     /// and returns the log start offset. Returns `None` immediately if the log is not tiered.
-    pub async fn wait_for_remote_start(&self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
+    pub async fn wait_for_remote_start(self, deleted: RecordsDeleted) -> Result<Option<Offset>, DeleteRecordsError> {
         let request = self.start_request(deleted);
         let outcome = |state: &ReplicaState| match state.copying_epoch() == Some(deleted.leader_epoch) {
             true => Ok(state.tiered().map(|_| state.start())),
@@ -152,9 +152,9 @@ impl Partition {
         self.await_remote(|state| state.has_settled(&request).then(|| outcome(state))).await
     }
 
-    fn start_request(&self, deleted: RecordsDeleted) -> RemoteLogRequest {
+    fn start_request(self, deleted: RecordsDeleted) -> RemoteLogRequest {
         let change = RemoteLogChange::AdvanceStart(deleted.before);
-        RemoteLogRequest { at: self.at, leader_epoch: deleted.leader_epoch, change }
+        RemoteLogRequest { at: self.partition.at, leader_epoch: deleted.leader_epoch, change }
     }
 }
 

@@ -15,7 +15,7 @@ use raftsman_tiering::{
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{Remote, RemoteState, blocking};
+use super::{Remote, RemoteState, Tiering, blocking};
 use crate::conditions::events::Event;
 use crate::conditions::retries::{COPIES, copy_of};
 use crate::incidents::Incident;
@@ -42,34 +42,34 @@ struct CopyingLeader {
     epoch: LeaderEpoch,
 }
 
-impl Partition {
+impl Tiering<'_> {
     /// Schedules the copier, which uploads the log to object storage, if this replica is the leader and uses tiered
     /// storage or backups.
-    pub fn queue_copier(self: &Arc<Self>) {
-        let state = self.state.lock_for_visit();
+    pub fn queue_copier(self) {
+        let state = self.partition.state.lock_for_visit();
         let uses_bucket = state.log.config().is_tiered || state.remote.log.is_some();
         if state.copying_epoch().is_none() {
             return;
         }
-        let Some(remote) = &self.core.remote else {
+        let Some(remote) = &self.partition.core.remote else {
             if state.needs_bucket() {
-                self.incident(Incident::NoBucket);
+                self.partition.incident(Incident::NoBucket);
             }
             return;
         };
         let is_wanted = uses_bucket || remote.config.backup_interval.is_some();
-        if is_wanted && !self.copier.is_queued.swap(true, Ordering::AcqRel) {
-            remote.due_copiers.lock().push(Arc::downgrade(self));
+        if is_wanted && !self.partition.copier.is_queued.swap(true, Ordering::AcqRel) {
+            remote.due_copiers.lock().push(Arc::downgrade(self.partition));
             remote.work.notify_one();
         }
     }
 
     /// Runs copier rounds until no work is left or a round fails.
-    pub(super) async fn run_copier(self: Arc<Self>, remote: Arc<Remote>) {
-        let mut slot = self.copier.copier.lock().await;
-        self.copier.is_queued.store(false, Ordering::Release);
+    pub(super) async fn run_copier(self, remote: Arc<Remote>) {
+        let mut slot = self.partition.copier.copier.lock().await;
+        self.partition.copier.is_queued.store(false, Ordering::Release);
         let Some((copier, leader)) = self.current_copier(&mut slot, remote) else { return *slot = None };
-        let (core, at) = (&self.core, self.at);
+        let (core, at) = (&self.partition.core, self.partition.at);
         core.events.record(core.now(), Event::Copying, at, String::new());
         let outcome = loop {
             let outcome = copier.round(&leader).await;
@@ -81,31 +81,31 @@ impl Partition {
         };
         core.events.clear(Event::Copying, at);
         match outcome {
-            Ok(_) => COPIES.iter().for_each(|copy| core.succeeded(copy, &self.subject())),
+            Ok(_) => COPIES.iter().for_each(|copy| core.succeeded(copy, &self.partition.subject())),
             Err(CopyError::Superseded) => {}
             Err(error) => {
                 core.metrics.failed_copies.add(1);
-                core.failed(copy_of(&core.image(), at), self.subject(), &error);
+                core.failed(copy_of(&core.image(), at), self.partition.subject(), &error);
             }
         }
     }
 
     /// Returns the copier in `slot`, after creating a new one if it is missing or belongs to another leader epoch.
     /// Returns `None` unless this replica is online, and either leads or is restoring its log in order to lead.
-    fn current_copier<'a>(
-        self: &Arc<Self>,
-        slot: &'a mut Option<Box<Copier>>,
+    fn current_copier(
+        self,
+        slot: &mut Option<Box<Copier>>,
         remote: Arc<Remote>,
-    ) -> Option<(&'a mut Copier, CopyingLeader)> {
-        let epoch = self.state.lock_for_visit().copying_epoch()?;
+    ) -> Option<(&mut Copier, CopyingLeader)> {
+        let epoch = self.partition.state.lock_for_visit().copying_epoch()?;
         let prefix = self.prefix()?;
         slot.take_if(|copier| copier.leader_epoch() != epoch);
-        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(prefix, epoch, self.core.wall_time())));
-        Some((copier, CopyingLeader { partition: Arc::clone(self), remote, epoch }))
+        let copier = slot.get_or_insert_with(|| Box::new(Copier::new(prefix, epoch, self.partition.core.wall_time())));
+        Some((copier, CopyingLeader { partition: Arc::clone(self.partition), remote, epoch }))
     }
 
-    fn report_copier_findings(&self, copier: &Copier, error: Option<&CopyError>) {
-        if self.state.lock_for_visit().tiered().is_none() {
+    fn report_copier_findings(self, copier: &Copier, error: Option<&CopyError>) {
+        if self.partition.state.lock_for_visit().tiered().is_none() {
             return;
         }
         for offset in copier.corrupt_offsets() {
@@ -123,36 +123,41 @@ impl Partition {
 
     /// Records in the remote log whether the object at `offset` is corrupt, for later leaders: see [`Copier::mark`]. If
     /// the update fails, the next leader has to detect the corruption again.
-    pub async fn mark_object(self: &Arc<Self>, offset: Offset, is_corrupt: bool) {
-        let mut slot = self.copier.copier.lock().await;
-        let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
+    pub async fn mark_object(self, offset: Offset, is_corrupt: bool) {
+        let mut slot = self.partition.copier.copier.lock().await;
+        let current = self.partition.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
         let Some((copier, leader)) = current else { return };
         if let Err(error) = copier.mark(&leader, offset, is_corrupt).await {
-            tracing::debug!(partition = %self.name(), "cannot record whether an object is corrupt: {error}");
+            tracing::debug!(partition = %self.partition.name(), "cannot record whether an object is corrupt: {error}");
         }
     }
 
     /// Replaces a corrupt object with its repaired version: see [`Copier::replace_corrupt`].
-    pub async fn replace_object(self: &Arc<Self>, repair: &ObjectRepair) -> Result<(), CopyError> {
-        let mut slot = self.copier.copier.lock().await;
-        let current = self.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
+    pub async fn replace_object(self, repair: &ObjectRepair) -> Result<(), CopyError> {
+        let mut slot = self.partition.copier.copier.lock().await;
+        let current = self.partition.core.remote.clone().and_then(|remote| self.current_copier(&mut slot, remote));
         let (copier, leader) = current.ok_or(CopyError::Superseded)?;
         copier.replace_corrupt(&leader, repair).await?;
         self.queue_copier();
         Ok(())
     }
 
-    pub(super) fn prefix(&self) -> Option<ObjectPrefix> {
-        self.core.image().cluster_id.as_ref().map(|cluster_id| ObjectPrefix::new(cluster_id, self.at))
+    pub(super) fn prefix(self) -> Option<ObjectPrefix> {
+        self.partition
+            .core
+            .image()
+            .cluster_id
+            .as_ref()
+            .map(|cluster_id| ObjectPrefix::new(cluster_id, self.partition.at))
     }
 
     /// A leader's remote log and upload lag, for metrics. Sends no request to object storage.
-    pub(in crate::partition) fn measure_remote(&self, state: &ReplicaState) -> Option<RemoteMeasures> {
+    pub(in crate::partition) fn measure_remote(self, state: &ReplicaState) -> Option<RemoteMeasures> {
         let log = state.remote.log.as_deref().filter(|_| state.copying_epoch().is_some())?;
         // If the log cannot be read, report no upload lag. A separate alert covers unreadable logs.
         let uncopied = state.uncopied().unwrap_or_default();
-        let lag = self.settings.read().tiering.copy_lag.filter(|_| state.log.config().is_tiered);
-        let due = lag.map_or(&[][..], |lag| lag.due(&uncopied, self.core.wall_time()));
+        let lag = self.partition.settings.read().tiering.copy_lag.filter(|_| state.log.config().is_tiered);
+        let due = lag.map_or(&[][..], |lag| lag.due(&uncopied, self.partition.core.wall_time()));
         let stable_end = state.last_stable_offset();
         Some(RemoteMeasures {
             log: log.clone(),
@@ -304,7 +309,7 @@ impl Leader for CopyingLeader {
     }
 
     async fn commit(&self, change: RemoteLogChange) -> Result<Option<RemoteLog>, CopyError> {
-        self.partition.commit_remote(&self.remote, self.epoch, change).await.ok_or(CopyError::Superseded)
+        self.partition.tiering().commit_remote(&self.remote, self.epoch, change).await.ok_or(CopyError::Superseded)
     }
 
     fn is_needed(&self, end: Offset) -> bool {

@@ -111,10 +111,12 @@ impl Remote {
         let due = std::mem::take(&mut *self.due_copiers.lock());
         let mut work: Vec<BoxFuture<'static, ()>> = Vec::new();
         for partition in due.iter().filter_map(Weak::upgrade) {
-            work.push(Box::pin(partition.run_copier(Arc::clone(self))));
+            let remote = Arc::clone(self);
+            work.push(Box::pin(async move { partition.tiering().run_copier(remote).await }));
         }
         for (partition, address) in self.cache.begin_loads(core.now()) {
-            work.push(Box::pin(partition.load(Arc::clone(self), address)));
+            let remote = Arc::clone(self);
+            work.push(Box::pin(async move { partition.tiering().load(remote, address).await }));
         }
         work
     }
@@ -137,10 +139,22 @@ impl RemoteState {
     }
 }
 
+/// A replica's records in object storage. Its state is [`RemoteState`] and [`CopierSlot`].
+#[derive(Clone, Copy)]
+pub(crate) struct Tiering<'a> {
+    partition: &'a Arc<Partition>,
+}
+
 impl Partition {
+    pub fn tiering(self: &Arc<Self>) -> Tiering<'_> {
+        Tiering { partition: self }
+    }
+}
+
+impl Tiering<'_> {
     /// Applies the remote log from the metadata. Call it before the replica's role is applied.
-    pub fn set_remote_log(self: &Arc<Self>, log: Option<&Arc<RemoteLog>>) {
-        let mut state = self.state.lock();
+    pub fn set_remote_log(self, log: Option<&Arc<RemoteLog>>) {
+        let mut state = self.partition.state.lock();
         if state.remote.log.as_ref() != log {
             state.remote.log = log.cloned();
             state.remote.mark_changed();
@@ -151,40 +165,36 @@ impl Partition {
 
     /// If this replica leads a tiered topic, advances the local log start offset to the remote log's start offset, but
     /// not past the high watermark. The local records below that offset are deleted.
-    pub(super) fn follow_remote_start(self: &Arc<Self>, state: &mut ReplicaState) {
+    pub(super) fn follow_remote_start(self, state: &mut ReplicaState) {
         let Some(start) = state.tiered().map(|log| log.start.min(state.high_watermark)) else { return };
         if matches!(state.role, Role::Leader(_)) && start > state.log.log_start_offset() {
-            if let Err(error) = state.log.advance_log_start_offset(start, self.core.wall_time()) {
-                self.directory().log_failed(&self.core, &error);
+            if let Err(error) = state.log.advance_log_start_offset(start, self.partition.core.wall_time()) {
+                self.partition.directory().log_failed(&self.partition.core, &error);
             }
-            self.on_log_start_moved(state);
-            self.queue_flush();
+            self.partition.on_log_start_moved(state);
+            self.partition.queue_flush();
         }
     }
 
     /// Makes a new leader's local log continue the remote log. If the local log is shorter, or has diverged after an
     /// unclean election, it is emptied and restarts at the remote log's end. The remote log takes precedence because it
     /// has only committed records.
-    pub(super) fn continue_remote_log(
-        self: &Arc<Self>,
-        state: &mut ReplicaState,
-        is_unclean: bool,
-    ) -> Result<(), LogError> {
+    pub(super) fn continue_remote_log(self, state: &mut ReplicaState, is_unclean: bool) -> Result<(), LogError> {
         let Some(log) = state.tiered().cloned() else { return Ok(()) };
         let start = state.log.log_start_offset();
         let end = state.log.log_end_offset();
         let next = log.next_offset();
         if end < next || (is_unclean && !state.continues(&log)) {
             if next <= end {
-                self.quarantine_tail(state, start)?;
+                self.partition.quarantine_tail(state, start)?;
             }
             state.log.reset_to(next)?;
             state.rewrites.count_cut();
             state.high_watermark = next;
-            self.recheck_durable_log_start(state);
+            self.partition.recheck_durable_log_start(state);
             if start < end {
-                let example = || format!("{} from offsets {start}..{end} to {next}", self.name());
-                self.core.incident_in(self.at, Incident::RestartedAtRemoteEnd, example);
+                let example = || format!("{} from offsets {start}..{end} to {next}", self.partition.name());
+                self.partition.core.incident_in(self.partition.at, Incident::RestartedAtRemoteEnd, example);
             }
         }
         state.high_watermark = state.high_watermark.max(next);
@@ -193,10 +203,10 @@ impl Partition {
 
     /// Waits until `outcome` returns `Some`. `outcome` is called again when the remote log, the role or the
     /// settings change.
-    async fn await_remote<T>(&self, outcome: impl Fn(&ReplicaState) -> Option<T>) -> T {
+    async fn await_remote<T>(self, outcome: impl Fn(&ReplicaState) -> Option<T>) -> T {
         loop {
             let changed = {
-                let mut state = self.state.lock();
+                let mut state = self.partition.state.lock();
                 if let Some(outcome) = outcome(&state) {
                     return outcome;
                 }

@@ -14,9 +14,8 @@ use raftsman_tiering::{Address, BucketError, Object, Reader, RemoteReadError};
 use raftsman_types::{LeaderEpoch, Offset, ProducerId};
 
 use super::cache::KEPT_IN_USE;
-use super::{Remote, blocking};
+use super::{Remote, Tiering, blocking};
 use crate::conditions::retries::READ_REMOTE;
-use crate::partition::Partition;
 use crate::partition::listing::MAX_TIMESTAMP;
 use crate::{FetchError, FetchRead, Fetched, ListedOffset, OffsetReader};
 
@@ -26,24 +25,25 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(500);
 /// requested again.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
 
-impl Partition {
+impl Tiering<'_> {
     /// Adds records below `local_start` to `fetched` from the object storage cache. On a cache
     /// miss, returns no records, and wakes the partition's readers when the download has finished.
     pub(in crate::partition) fn fetch_remote(
-        self: &Arc<Self>,
+        self,
         log: &RemoteLog,
         local_start: Offset,
         read: FetchRead,
         mut fetched: Fetched,
     ) -> Result<Fetched, FetchError> {
-        let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
-        let now = self.core.now();
-        let objects = |address: &Address| remote.cache.get(self.at, address, now + KEPT_IN_USE);
+        let remote = self.partition.core.remote.as_ref().ok_or(FetchError::Bucket)?;
+        let now = self.partition.core.now();
+        let objects = |address: &Address| remote.cache.get(self.partition.at, address, now + KEPT_IN_USE);
         let reader = Reader { log, objects: &objects };
         let batches = loop {
             match reader.read(read.fetch_offset, read.max_bytes, read.at_least_one) {
                 Ok(Some(batches)) => break batches,
-                Err(RemoteReadError::Missing(address)) if remote.cache.request(self, &address, false, now)? => {}
+                Err(RemoteReadError::Missing(address))
+                    if remote.cache.request(self.partition, &address, false, now)? => {}
                 Err(RemoteReadError::Missing(_)) => {
                     remote.work.notify_one();
                     return Ok(Fetched { is_pending: true, ..fetched });
@@ -52,11 +52,11 @@ impl Partition {
             }
         };
         if let Some(finished) = &batches.finished {
-            remote.cache.get(self.at, finished, now);
-            let previous = self.state.lock().remote.block_finished.replace(now);
+            remote.cache.get(self.partition.at, finished, now);
+            let previous = self.partition.state.lock().remote.block_finished.replace(now);
             let pace = previous.map_or(Duration::MAX, |previous| now.since(previous));
             for address in reader.ahead(batches.next_offset..local_start, pace) {
-                remote.cache.request(self, &address, true, now)?;
+                remote.cache.request(self.partition, &address, true, now)?;
             }
             remote.work.notify_one();
         }
@@ -77,17 +77,17 @@ impl Partition {
     /// Serves ListOffsets for a timestamp or for `MAX_TIMESTAMP` from object storage. Returns `None` if the caller has
     /// to search the local log instead.
     pub async fn look_up_remote(
-        self: &Arc<Self>,
+        self,
         timestamp: i64,
         reader: OffsetReader,
         current_leader_epoch: Option<LeaderEpoch>,
     ) -> Result<Option<ListedOffset>, FetchError> {
         let (log, local_start, local_largest) = {
-            let state = self.state.lock();
+            let state = self.partition.state.lock();
             let local_start = state.log.log_start_offset();
             let log = state.tiered().filter(|log| log.start < log.end.min(local_start));
             let (Some(log), OffsetReader::Consumer(_)) = (log, reader) else { return Ok(None) };
-            self.serving_leader(&state, current_leader_epoch)?;
+            self.partition.serving_leader(&state, current_leader_epoch)?;
             (Arc::clone(log), local_start, state.log.largest_timestamp().unwrap_or(0))
         };
         let least = if timestamp == MAX_TIMESTAMP { local_largest } else { timestamp };
@@ -122,13 +122,13 @@ impl Partition {
     /// Like [`offset_for_leader_epoch`](Self::offset_for_leader_epoch), but also finds epochs whose records are only in
     /// object storage.
     pub async fn epoch_end(
-        self: &Arc<Self>,
+        self,
         current_leader_epoch: Option<LeaderEpoch>,
         epoch: LeaderEpoch,
     ) -> Result<Option<(LeaderEpoch, Offset)>, FetchError> {
-        let local = self.offset_for_leader_epoch(current_leader_epoch, epoch)?;
+        let local = self.partition.offset_for_leader_epoch(current_leader_epoch, epoch)?;
         let log = {
-            let state = self.state.lock();
+            let state = self.partition.state.lock();
             let is_remote = local.is_some() && state.log.known_end_offset_for(epoch).is_none();
             state.tiered().filter(|log| is_remote && epoch < log.last_epoch && log.start < log.end).cloned()
         };
@@ -145,15 +145,15 @@ impl Partition {
     }
 
     /// Waits until the cache has an object.
-    async fn await_object(self: &Arc<Self>, address: &Address) -> Result<Object, FetchError> {
-        let remote = self.core.remote.as_ref().ok_or(FetchError::Bucket)?;
+    async fn await_object(self, address: &Address) -> Result<Object, FetchError> {
+        let remote = self.partition.core.remote.as_ref().ok_or(FetchError::Bucket)?;
         loop {
             let loaded = pin!(remote.cache.loaded.notified());
-            let now = self.core.now();
-            if let Some(object) = remote.cache.get(self.at, address, now) {
+            let now = self.partition.core.now();
+            if let Some(object) = remote.cache.get(self.partition.at, address, now) {
                 return Ok(object);
             }
-            if !remote.cache.request(self, address, false, now)? {
+            if !remote.cache.request(self.partition, address, false, now)? {
                 remote.work.notify_one();
                 let _either = timeout(ASK_AGAIN, loaded).await;
             }
@@ -161,28 +161,29 @@ impl Partition {
     }
 
     /// Loads an object into the cache.
-    pub(super) async fn load(self: Arc<Self>, remote: Arc<Remote>, address: Address) {
-        let began = self.core.now();
+    pub(super) async fn load(self, remote: Arc<Remote>, address: Address) {
+        let began = self.partition.core.now();
         let loaded = match self.prefix() {
             Some(prefix) => address.load(&remote.reading, &prefix).await,
             None => Err(BucketError::Failed("the cluster's id is not known yet".to_owned())),
         };
         match &loaded {
-            Ok(_) => self.core.succeeded(&READ_REMOTE, &self.subject()),
+            Ok(_) => self.partition.core.succeeded(&READ_REMOTE, &self.partition.subject()),
             // The object's repair reports the corruption.
             Err(error) if error.is_corruption() => {}
-            Err(error) => self.core.failures.failed(began..self.core.now(), &READ_REMOTE, self.subject(), error),
+            Err(error) => self.partition.core.failures.failed(
+                began..self.partition.core.now(),
+                &READ_REMOTE,
+                self.partition.subject(),
+                error,
+            ),
         }
         let object = loaded.map_err(|error| self.on_load_error(&address, &error));
         if object.is_err() {
             sleep(FAILURE_PAUSE).await;
         }
-        remote.cache.end_load((self.at, address), object, self.core.now());
+        remote.cache.end_load((self.partition.at, address), object, self.partition.core.now());
         remote.work.notify_one();
-        self.wake_readers();
-    }
-
-    pub(super) fn wake_readers(&self) {
-        self.state.lock().readers.wake();
+        self.partition.wake_readers();
     }
 }

@@ -8,23 +8,23 @@ use raftsman_records::split_batches;
 use raftsman_tiering::{Address, BucketError, Examined, Reader, RemoteReadError, examine};
 use raftsman_types::Offset;
 
+use super::Tiering;
 use crate::FetchError;
-use crate::partition::Partition;
 
-impl Partition {
+impl Tiering<'_> {
     /// Schedules a check of the object that begins at this offset, and its repair if it is corrupt.
-    pub(super) fn report_corrupt_object(&self, offset: Offset, cause: &str) {
-        if self.core.object_findings.report((self.at, offset), &self.topic, cause) {
-            tracing::warn!(partition = %self.name(), "checking tiered storage: {cause}");
+    pub(super) fn report_corrupt_object(self, offset: Offset, cause: &str) {
+        if self.partition.core.object_findings.report((self.partition.at, offset), &self.partition.topic, cause) {
+            tracing::warn!(partition = %self.partition.name(), "checking tiered storage: {cause}");
         }
     }
 
     /// Converts a failed download to the client's error, and schedules a repair if the object is corrupt.
-    pub(super) fn on_load_error(&self, address: &Address, error: &BucketError) -> FetchError {
-        let offset = self.state.lock().tiered().map(|log| address.first_offset(log));
+    pub(super) fn on_load_error(self, address: &Address, error: &BucketError) -> FetchError {
+        let offset = self.partition.state.lock().tiered().map(|log| address.first_offset(log));
         let Some(offset) = offset.filter(|_| error.is_corruption()) else { return FetchError::Bucket };
         self.report_corrupt_object(offset, &error.to_string());
-        match self.core.object_findings.is_unrecoverable((self.at, offset)) {
+        match self.partition.core.object_findings.is_unrecoverable((self.partition.at, offset)) {
             true => FetchError::Corrupt,
             false => FetchError::Bucket,
         }
@@ -35,12 +35,12 @@ impl Partition {
     ///
     /// # Errors
     /// The object storage is unavailable.
-    pub async fn examine_object(&self, offset: Offset) -> Result<Examined, BucketError> {
+    pub async fn examine_object(self, offset: Offset) -> Result<Examined, BucketError> {
         let (log, local_start) = {
-            let state = self.state.lock();
+            let state = self.partition.state.lock();
             (state.copying_epoch().and(state.tiered().cloned()), state.log.log_start_offset())
         };
-        let (Some(log), Some(remote), Some(prefix)) = (log, &self.core.remote, self.prefix()) else {
+        let (Some(log), Some(remote), Some(prefix)) = (log, &self.partition.core.remote, self.prefix()) else {
             return Ok(Examined::Intact(None));
         };
         let examined = examine(&remote.reading, &prefix, &log, local_start, offset).await?;
@@ -51,8 +51,8 @@ impl Partition {
     }
 
     /// Returns the total size of the objects that [`examine_object`](Self::examine_object) can verify.
-    pub fn examined_bytes(&self) -> u64 {
-        let state = self.state.lock();
+    pub fn examined_bytes(self) -> u64 {
+        let state = self.partition.state.lock();
         state.copying_epoch().and(state.tiered()).map_or(0, |log| log.bytes)
     }
 
@@ -62,12 +62,14 @@ impl Partition {
     /// # Errors
     /// The object storage is unavailable.
     pub async fn read_remote_range(
-        &self,
+        self,
         wanted: Range<Offset>,
         max_bytes: usize,
     ) -> Result<Option<CopiedRange>, BucketError> {
-        let log = self.state.lock().remote.log.clone();
-        let (Some(log), Some(remote), Some(prefix)) = (log, &self.core.remote, self.prefix()) else { return Ok(None) };
+        let log = self.partition.state.lock().remote.log.clone();
+        let (Some(log), Some(remote), Some(prefix)) = (log, &self.partition.core.remote, self.prefix()) else {
+            return Ok(None);
+        };
         let from = wanted.start.max(log.start);
         if from >= wanted.end.min(log.end) {
             return Ok(None);
@@ -91,7 +93,7 @@ impl Partition {
         let (inside, after) = batches.split_at(batches.partition_point(|batch| batch.last_offset() < wanted.end));
         // In a compacted topic, an offset gap before the first batch is normal, so the returned range includes it. In
         // any other topic, the gap means that records are missing from object storage.
-        let start = if self.settings.read().log.compact { first.min(from) } else { first };
+        let start = if self.partition.settings.read().log.compact { first.min(from) } else { first };
         let end = after.first().map_or(read.next_offset, |next| next.base_offset()).min(wanted.end);
         let batches = read.bytes.slice(..inside.iter().map(|batch| batch.size_in_bytes()).sum::<usize>());
         Ok((start < end).then_some(CopiedRange { offsets: start..end, batches }))

@@ -121,7 +121,7 @@ fn what_compaction_has_touched_before_it_was_copied_is_copied_whole() {
     tiering.fail(Some(""));
     tiering.write(&[2]);
     tiering.write(&[3]);
-    let is_clean = || tiering.manager(1).partition(AT).unwrap().compaction_due().is_none();
+    let is_clean = || tiering.manager(1).partition(AT).unwrap().compactor().dirty_ratio().is_none();
     await_condition("the log is compacted", || tiering.read(0) == [3] && is_clean());
     let failed = || tiering.manager(1).metrics().failed_copies.get();
     let before = failed();

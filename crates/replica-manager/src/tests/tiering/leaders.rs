@@ -32,7 +32,7 @@ fn a_leader_whose_segments_end_elsewhere_copies_only_the_rest() {
     tiering.write(&[now]);
     // Make only broker 1 roll its segment after the first record, so that the brokers' segment boundaries differ.
     let replica = tiering.manager(1).partition(AT).unwrap();
-    let mut settings = replica.settings_for_copy();
+    let mut settings = replica.as_move_source().settings_for_copy();
     settings.log.segment_ms = 1;
     replica.set_settings(&settings.into());
     await_condition("it is copied", || tiering.remote().end == 1);
@@ -54,14 +54,16 @@ fn a_follower_keeps_the_uploaded_records_that_its_leader_has() {
     tiering.write(&[earlier]);
     // Only broker 1 rolls its segment after the first record, so only broker 1 could delete that record alone.
     let replica = tiering.manager(1).partition(AT).unwrap();
-    let mut settings = replica.settings_for_copy();
+    let mut settings = replica.as_move_source().settings_for_copy();
     settings.log.segment_ms = 1;
     replica.set_settings(&settings.into());
     await_condition("it is copied", || tiering.remote().end == 1);
     tiering.elect(2, &[1, 2]);
     tiering.write(&[earlier]);
     tiering.set(&[("remote.copy.lag.ms", "3600000"), ("local.retention.ms", "0")]);
-    await_condition("the follower has the setting", || replica.settings_for_copy().log.retention_ms == 0);
+    await_condition("the follower has the setting", || {
+        replica.as_move_source().settings_for_copy().log.retention_ms == 0
+    });
     replica.apply_retention();
     tiering.set(&[("remote.storage.enable", "false")]);
     await_condition("the remote log is removed", || tiering.remote() == RemoteLog::default());

@@ -75,7 +75,7 @@ fn a_missing_object_is_repaired_from_a_replica() {
     // Empty the leader's segment file, so that only the follower still has the first record.
     std::fs::write(tiering.path(1).join(format!("orders-0/{:020}.log", 0)), []).unwrap();
     let paused = tiering.manager(1).inner.core.findings.repairs.blocking_lock();
-    tiering.block_on(1, leader.examine_object(0)).unwrap();
+    tiering.block_on(1, leader.tiering().examine_object(0)).unwrap();
     await_condition("the object is repaired", || tiering.manager(1).repair_status().repaired == 1);
     tiering.set(&TIERED);
     tiering.await_off_disks();
