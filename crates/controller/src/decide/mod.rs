@@ -38,7 +38,7 @@ pub use partitions::balance::{
 pub use partitions::deleted::ReportRemovals;
 pub use partitions::limits::limits_record;
 pub use partitions::outage::ELECTION_TIMEOUTS;
-pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, is_imbalanced, why_not_rebalanced};
+pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, why_not_rebalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;
 pub use reply::Reply;
 pub use request::Request;

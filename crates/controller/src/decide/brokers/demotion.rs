@@ -7,7 +7,9 @@ use raftsman_metadata::{
 use raftsman_settings::node::BROKER_DEMOTION_ENABLE;
 use raftsman_types::BrokerId;
 
-use crate::decide::context::{BrokerReference, Decision, DecisionContext, Draft, RequestError, check_sender};
+use crate::decide::context::{
+    BrokerReference, Decision, DecisionContext, Draft, Motive, RequestError, Standing, check_sender,
+};
 use crate::decide::partitions::election::{Election, Target, partitions_where};
 use crate::decide::partitions::rebalance::MAX_LEADER_MOVES_PER_STEP;
 
@@ -104,7 +106,9 @@ fn relieve_partitions(context: &DecisionContext<'_>, draft: &mut Draft) {
         let Some(before) = topic.partition(index) else { continue };
         let Some(current) = before.leader else { continue };
         let election = Election { context, draft, acceptable: &|id| image.is_active(id) };
-        let leader = better_leader(&election, &topic, before, current).unwrap_or(current);
+        let relief = Motive::Relief(Standing::of(context, draft, (&topic, before), current));
+        let in_sync = before.replicas.iter().copied().filter(|id| before.isr.contains(id) && image.is_active(*id));
+        let leader = election.successor((&topic, before), in_sync, relief).unwrap_or(current);
         let isr = working_isr(context, &image, &topic, before, leader);
         if leader == current && isr == before.isr {
             continue;
@@ -119,25 +123,6 @@ fn relieve_partitions(context: &DecisionContext<'_>, draft: &mut Draft) {
             return;
         }
     }
-}
-
-/// Returns the in-sync replica that should replace `leader`, if there is one.
-fn better_leader(
-    election: &Election<'_>,
-    topic: &TopicImage,
-    partition: &PartitionImage,
-    leader: BrokerId,
-) -> Option<BrokerId> {
-    let context = election.context;
-    let image = election.draft.image();
-    let obstacles = |id| context.reports.fitness().obstacles(image, topic, partition, id);
-    let current = obstacles(leader);
-    // A leader that still takes writes is better than a broker that has just returned, because clients may still be in
-    // their reconnect backoff.
-    let relieves = |id| image.avoids_leading(leader) && !image.avoids_leading(id) && !(context.has_just_recovered)(id);
-    let is_better = |id| obstacles(id).at_worst() < current.confirmed() || (relieves(id) && obstacles(id) <= current);
-    let may_lead = |id: &BrokerId| partition.isr.contains(id) && image.is_active(*id) && !(context.is_stopping)(*id);
-    election.fittest(topic, partition, |id| may_lead(id) && is_better(*id))
 }
 
 /// Returns the ISR without the followers that cannot reach `leader`, down to `min.insync.replicas`, and without the

@@ -12,14 +12,14 @@ pub struct Fitness {
     pub unconfirmed: BTreeSet<(BrokerId, BrokerId)>,
 }
 
-/// What speaks against a replica as its partition's leader. Less is better, and the default is nothing.
+/// What the heartbeats say against a replica as its partition's leader. Less is better, and the default is nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::decide) struct Obstacles {
-    is_full: bool,
-    cut_off_followers: usize,
+pub(super) struct Obstacles {
+    pub is_full: bool,
+    pub cut_off_followers: usize,
     /// Counted only for internal topics, whose leaders are coordinators and exchange requests with all other leaders.
-    broken_links_to_leaders: usize,
-    unconfirmed_followers: usize,
+    pub broken_links_to_leaders: usize,
+    pub unconfirmed_followers: usize,
 }
 
 impl Obstacles {
@@ -58,7 +58,7 @@ impl Fitness {
         ends.filter(|(end, peer)| *end == id && image.is_active(*peer) && !image.avoids_leading(*peer)).count()
     }
 
-    pub(in crate::decide) fn obstacles(
+    pub(super) fn obstacles(
         &self,
         image: &MetadataImage,
         topic: &TopicImage,
@@ -77,16 +77,5 @@ impl Fitness {
             broken_links_to_leaders: if is_coordinator { self.broken_links_to_leaders(image, leader) } else { 0 },
             unconfirmed_followers: followers(&|id| self.unconfirmed.contains(&(id, leader))),
         }
-    }
-
-    /// Whether the automatic rebalance may move the leadership to a replica.
-    pub(in crate::decide) fn may_prefer(
-        &self,
-        image: &MetadataImage,
-        topic: &TopicImage,
-        partition: &PartitionImage,
-        id: BrokerId,
-    ) -> bool {
-        !image.avoids_leading(id) && self.obstacles(image, topic, partition, id) == Obstacles::default()
     }
 }

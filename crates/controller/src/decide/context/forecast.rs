@@ -6,6 +6,8 @@ use std::sync::Arc;
 use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, PartitionImage, ShardBytes};
 use raftsman_types::BrokerId;
 
+use super::Standing;
+
 /// The last report of each broker.
 #[derive(Debug, Clone, Default)]
 pub struct MemoryReports(pub BTreeMap<BrokerId, Arc<CoordinatorMemory>>);
@@ -48,5 +50,7 @@ impl MemoryReports {
 /// The replica that an election would choose, unless a full disk or a broken link speaks against it.
 fn successor(image: &MetadataImage, partition: &PartitionImage) -> Option<BrokerId> {
     let others = partition.replicas.iter().copied().filter(|id| Some(*id) != partition.leader);
-    others.filter(|id| partition.isr.contains(id) && image.is_active(*id)).min_by_key(|id| image.avoids_leading(*id))
+    others
+        .filter(|id| partition.isr.contains(id) && image.is_active(*id))
+        .min_by_key(|id| Standing::recorded(image, *id))
 }

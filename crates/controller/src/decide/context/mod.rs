@@ -9,6 +9,7 @@ mod forecast;
 mod rejection;
 mod reports;
 mod settings;
+mod standing;
 
 pub use controllers::Controllers;
 pub(super) use controllers::unsupported;
@@ -20,3 +21,4 @@ pub use rejection::{BrokerReference, RequestError};
 pub(super) use rejection::{check_not_mirrored, check_sender, rejection};
 pub use reports::{BrokerReports, ReportedLog};
 pub use settings::{ClusterSettings, TokenSettings};
+pub(super) use standing::{Handicap, Motive, Standing};

@@ -6,7 +6,7 @@ use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage, RecoveryS
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, PartitionEpoch, TopicId};
 
 use super::reassignment::new_directory;
-use crate::decide::context::{Draft, RequestError, rejection};
+use crate::decide::context::{Draft, RequestError, Standing, rejection};
 
 /// The maximum number of partitions that one request may create. This is Kafka's limit.
 pub(in crate::decide) const MAX_PARTITIONS_PER_REQUEST: usize = 10_000;
@@ -110,8 +110,7 @@ pub(in crate::decide) fn create(
 }
 
 /// Returns the initial state of a new partition. The ISR contains all replicas on active brokers, and there must be at
-/// least one such replica. The leader is the first ISR member whose broker is not demoted. If all ISR
-/// members are demoted, the first of them leads.
+/// least one such replica. The first ISR member leads, unless another has a better standing.
 pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replicas: Vec<BrokerId>) -> PartitionImage {
     let isr: Vec<BrokerId> = replicas.iter().copied().filter(|id| image.is_active(*id)).collect();
     PartitionImage {
@@ -120,7 +119,7 @@ pub(in crate::decide) fn first_state(image: &MetadataImage, topic: &str, replica
         removing_replicas: Vec::new(),
         elr: Vec::new(),
         last_known_leader: None,
-        leader: isr.iter().copied().min_by_key(|id| image.avoids_leading(*id)),
+        leader: isr.iter().copied().min_by_key(|id| Standing::recorded(image, *id)),
         leader_epoch: LeaderEpoch(0),
         partition_epoch: PartitionEpoch(0),
         recovery_state: RecoveryState::Recovered,

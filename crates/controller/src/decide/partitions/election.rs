@@ -6,10 +6,10 @@ use std::sync::Arc;
 use raftsman_metadata::{
     BrokerRegistration, Durability, MetadataImage, PartitionChange, PartitionImage, RecoveryState, TopicImage, features,
 };
-use raftsman_types::{BrokerEpoch, BrokerId, DirectoryId};
+use raftsman_types::{BrokerId, DirectoryId};
 
 use super::outage::Outage;
-use crate::decide::context::{DecisionContext, Draft};
+use crate::decide::context::{DecisionContext, Draft, Motive, Standing};
 
 /// The desired leader and ISR of a partition, as input to [`Election::change_for`].
 #[derive(Debug, Clone, Default)]
@@ -21,8 +21,8 @@ pub(in crate::decide) struct Target {
     pub lost: Vec<BrokerId>,
     /// The broker whose registration causes this election.
     pub registering: Option<BrokerId>,
-    /// The replica to elect if possible. It is ignored unless it is in `isr`, and passes `Election::acceptable` and
-    /// `Fitness::may_prefer`.
+    /// The replica to elect if possible. It is ignored unless it is in `isr`, passes `Election::acceptable`, and
+    /// satisfies [`Motive::Request`].
     pub leader: Option<BrokerId>,
     /// Forces an unclean election if no clean one is possible, regardless of `unclean.leader.election.enable`.
     pub unclean: bool,
@@ -133,43 +133,23 @@ impl Election<'_> {
         wanted: &Target,
     ) -> Option<BrokerId> {
         let is_candidate = |id: &BrokerId| isr.contains(id) && (self.acceptable)(*id);
-        let image = self.draft.image();
-        let fitness = self.context.reports.fitness();
-        // A broker can be in sync a heartbeat before its links are confirmed, and a requested election must not fail then.
-        let is_clear = |id| fitness.obstacles(image, topic, before, id).confirmed() == Default::default();
-        let wanted_leader = wanted.leader.filter(|id| !image.avoids_leading(*id) && is_clear(*id));
-        let preferred = wanted_leader.into_iter().chain(before.leader).find(is_candidate);
-        preferred.or_else(|| self.fittest(topic, before, is_candidate))
+        self.successor((topic, before), wanted.leader.filter(is_candidate), Motive::Request)
+            .or(before.leader.filter(is_candidate))
+            .or_else(|| {
+                self.successor((topic, before), before.replicas.iter().copied().filter(is_candidate), Motive::Failover)
+            })
     }
 
-    /// Returns the best new leader among the candidates that have disk space and that the most followers reach.
-    pub fn fittest(
+    /// Returns the candidate with the best standing among those that satisfy `motive`. Of equals, the first wins.
+    pub fn successor(
         &self,
-        topic: &TopicImage,
-        partition: &PartitionImage,
-        is_candidate: impl Fn(&BrokerId) -> bool,
+        partition: (&TopicImage, &PartitionImage),
+        candidates: impl IntoIterator<Item = BrokerId>,
+        motive: Motive,
     ) -> Option<BrokerId> {
-        let candidates = || partition.replicas.iter().copied().filter(&is_candidate);
-        let obstacles = |id| self.context.reports.fitness().obstacles(self.draft.image(), topic, partition, id);
-        let least = candidates().map(obstacles).min()?;
-        self.successor(candidates().filter(|id| obstacles(*id) == least))
-    }
-
-    /// Returns the best new leader among `candidates`, which must be in assignment order. A broker that is stopping is
-    /// the last choice.
-    pub(super) fn successor(&self, candidates: impl Iterator<Item = BrokerId>) -> Option<BrokerId> {
-        candidates.min_by_key(|id| ((self.context.is_stopping)(*id), self.rank(*id)))
-    }
-
-    /// Returns a candidate's sort key; the lowest is the best. Brokers that are not demoted precede demoted ones, and
-    /// within each class fewer leaderships are better. Brokers that have just recovered from a failure come last, because
-    /// clients take several seconds to reconnect to them. Among those, the earliest registration is best.
-    fn rank(&self, id: BrokerId) -> (bool, Option<BrokerEpoch>, bool, usize) {
-        if (self.context.has_just_recovered)(id) {
-            (true, self.draft.image().broker_epoch(id), false, 0)
-        } else {
-            (false, None, self.draft.image().avoids_leading(id), self.draft.leaderships(id))
-        }
+        let standings = candidates.into_iter().map(|id| (Standing::of(self.context, self.draft, partition, id), id));
+        let suitable = standings.filter(|(standing, _)| standing.satisfies(motive));
+        suitable.min_by_key(|(standing, _)| *standing).map(|(_, id)| id)
     }
 
     /// Resets the directory assignment of each replica whose log directory is missing, so that its broker recreates the

@@ -10,7 +10,7 @@ use raftsman_metadata::{BrokerState, LogSummary, MetadataImage, PartitionImage, 
 use raftsman_types::{BrokerId, DirectoryId, TopicIdPartition};
 
 use super::election::{Election, Target, directory_of, is_in_missing_directory};
-use crate::decide::context::{Liveness, ReportedLog};
+use crate::decide::context::{Liveness, Motive, ReportedLog};
 
 /// How long an election waits for other replicas to report their logs if the only candidate has just rejoined. After an
 /// outage of several brokers, the first broker to rejoin may not have the most complete log.
@@ -255,9 +255,8 @@ impl<'a> Outage<'a> {
 
     fn most_complete(&self, candidates: &[BrokerId]) -> Option<BrokerId> {
         let best = candidates.iter().map(|id| self.position(*id, candidates)).max()?;
-        let complete = || candidates.iter().copied().filter(|id| self.position(*id, candidates) == best);
-        let with_space = complete().filter(|id| !self.election.context.reports.fitness().is_full(*id));
-        self.election.successor(with_space).or_else(|| self.election.successor(complete()))
+        let complete = candidates.iter().copied().filter(|id| self.position(*id, candidates) == best);
+        self.election.successor((self.topic, self.before), complete, Motive::Failover)
     }
 
     /// Returns a sort key that is greater for a more complete log. If any candidate's broker is unable to report its
