@@ -33,12 +33,12 @@ python_packages() {
 }
 
 prepare_kafka-python() {
-    python_packages lz4==4.4.5 py==1.11.0 pytest==9.0.2 pytest-mock==3.15.1 pytest-timeout==2.4.0 python-snappy==0.7.3 xxhash==4.1.0 \
+    python_packages lz4==4.4.5 py==1.11.0 pytest==9.2.0 pytest-mock==3.17.0 pytest-timeout==2.4.0 python-snappy==0.7.3 xxhash==4.1.0 \
         zstandard==0.25.0
 }
 
 prepare_aiokafka() {
-    python_packages aiokafka==0.14.0 cramjam==2.11.0 docker==7.1.0 pytest==9.0.2 pytest-asyncio==1.3.0 pytest-mock==3.15.1
+    python_packages aiokafka==0.14.0 cramjam==2.16.1 docker==7.2.0 pytest==9.2.0 pytest-asyncio==1.5.0 pytest-mock==3.17.0
     # The package has compiled parts, which the sources lack.
     rm -r "$sources/aiokafka"
 }

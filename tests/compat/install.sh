@@ -183,7 +183,8 @@ case $1 in
     ;;
   cross)
     # Zig is a C compiler that includes the headers of macOS.
-    conda_install cross rust{,-src,-std-aarch64-apple-darwin}=1.96.0 zig=0.13.0
+    conda_install cross zig=0.13.0
+    rustup target add aarch64-apple-darwin aarch64-unknown-linux-gnu >&2 || lack "other platforms need Rust from rustup"
     ;;
   qemu)
     command -v aarch64-linux-gnu-gcc >/dev/null || apt_install gcc-aarch64-linux-gnu
@@ -221,12 +222,12 @@ case $1 in
   docker)
     start_dockerd
     command -v docker-compose >/dev/null || apt_install docker-compose
-    # The tests use this folder as DOCKER_CONFIG. Debian 12 has no Compose 2, so its plugins may have to come from conda-forge.
+    # The tests use this folder as DOCKER_CONFIG. Debian 12 has only Compose 1, so its plugins may have to come from conda-forge.
     plugins=$target/docker-config/cli-plugins
     mkdir -p "$plugins"
     if ! DOCKER_CONFIG=$target/docker-config docker compose version >/dev/null 2>&1; then
-      command -v micromamba >/dev/null || lack "Compose 2 is missing: install Docker's compose and buildx plugins, or micromamba"
-      micromamba create --quiet --yes --prefix "$target/compose" --channel conda-forge docker-compose=2.40.1 docker-buildx=0.34.1 >&2
+      command -v micromamba >/dev/null || lack "docker compose is missing: install Docker's compose and buildx plugins, or micromamba"
+      micromamba create --quiet --yes --prefix "$target/compose" --channel conda-forge docker-compose=5.5.1 docker-buildx=0.34.1 >&2
       ln -sf "$target"/compose/bin/docker-{compose,buildx} "$plugins"
     fi
     ;;

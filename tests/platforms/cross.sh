@@ -7,10 +7,9 @@ target=${CARGO_TARGET_DIR:-$root/target}
 tools=$target/compat/cross/bin
 arm64=aarch64-unknown-linux-gnu
 
-# conda-forge, which has the standard libraries of the other targets, lags behind the Rust version of Cargo.toml.
 cross_cargo() {
   cd "$root"
-  RUSTC=$tools/rustc CARGO_INCREMENTAL=0 "$tools/cargo" "$@" --locked --ignore-rust-version --keep-going --target-dir "$target/cross"
+  CARGO_INCREMENTAL=0 cargo "$@" --locked --keep-going --target-dir "$target/cross"
 }
 
 case ${1:-} in
@@ -24,11 +23,10 @@ case ${1:-} in
     export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc CFLAGS_aarch64_unknown_linux_gnu=-O0
     # An emulator is too slow for these without optimization.
     profile=()
-    for crate in core std h2 parking_lot sled tokio; do
+    for crate in h2 parking_lot sled tokio; do
       profile+=(--config "profile.dev.package.$crate.opt-level=1")
     done
-    # The toolchain has only the source of this target's standard library.
-    RUSTC_BOOTSTRAP=1 cross_cargo build --package raftsman-cli -Z build-std --target "$arm64" "${profile[@]}"
+    cross_cargo build --package raftsman-cli --target "$arm64" "${profile[@]}"
     ;;
   run-arm64)
     # The program starts copies of itself, so the kernel has to hand ARM64 programs to qemu. The rule matches the type and

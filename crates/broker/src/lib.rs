@@ -26,8 +26,10 @@ pub mod schemas;
 pub mod share;
 pub mod steering;
 pub mod telemetry;
+mod view;
 
 pub use broker::{BoundListener, Broker, BrokerHandle, Health, StartError, metadata_is_current};
 pub use config::BrokerConfig;
 pub use deletion::{applied_metadata, stored_suspension, suspend_deletion};
 pub use raftsman_replica_manager::MIN_HUNG_TIME;
+pub use view::{BrokerView, ReplicaView};

@@ -6,6 +6,7 @@ pub mod addressing;
 pub mod delivery;
 pub mod departure;
 pub mod dialog;
+pub mod environment;
 pub mod failure;
 pub mod kafka;
 pub mod output;

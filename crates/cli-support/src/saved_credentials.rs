@@ -20,8 +20,8 @@ use serde_json::Value;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{sleep, timeout};
 
+use crate::environment::variable;
 use crate::failure::Failure;
-use crate::kafka::variable;
 use crate::output::complain;
 use crate::private_file::write_private;
 

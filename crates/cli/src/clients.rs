@@ -17,6 +17,7 @@ use raftsman_types::{listed, size, span};
 use serde_json::{Value, json};
 
 use crate::denial::explained;
+use crate::groups::finding_lines;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 const COLUMNS: [&str; 9] =
@@ -154,10 +155,6 @@ impl Arguments {
 fn wrapped(line: &str, width: usize) -> Vec<String> {
     let characters = Vec::from_iter(line.chars());
     if characters.is_empty() { vec![String::new()] } else { characters.chunks(width).map(String::from_iter).collect() }
-}
-
-pub fn finding_lines(finding: &Finding) -> [String; 3] {
-    [String::new(), printable(&finding.text), printable(&finding.advice)]
 }
 
 fn row(client: &Value) -> Value {

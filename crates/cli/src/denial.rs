@@ -3,7 +3,8 @@
 use raftsman_cli_support::dialog::printable;
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::Client;
-use raftsman_metadata::{Operation, Resource, grant_advice, shell_word};
+use raftsman_metadata::{Operation, Resource, grant_advice};
+use raftsman_types::shell_word;
 
 /// What a command may be denied.
 pub type Need<'a> = (Operation, Resource<'a>);

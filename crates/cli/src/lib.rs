@@ -29,7 +29,6 @@ mod manual;
 mod platform;
 mod position;
 mod produce;
-mod progress;
 mod quarantine;
 mod queues;
 mod quorum;

@@ -4,8 +4,8 @@ use std::time::SystemTime;
 
 use raftsman_changes::ChangeError;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::parse_datetime;
 use raftsman_client::{OffsetAt, ResetTo};
+use raftsman_schemas::readable::parse_datetime;
 use raftsman_schemas::readable::{age_ms, may_mean_months, relative_time_ms, unix_time_ms};
 use raftsman_types::WallTime;
 

@@ -10,7 +10,7 @@ use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::key_value;
 use raftsman_cli_support::output::say;
-use raftsman_config::read_text;
+use raftsman_config::read_properties_text;
 use raftsman_settings::syntax::{environment, properties};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -130,7 +130,8 @@ fn settings(words: &[String], context: impl FnOnce() -> Option<ProcessContext>) 
             Some(pair) => settings.extend(key_value(pair.trim_start_matches('=')).ok()),
             None if word.starts_with('-') => {}
             None => {
-                let read = read_text(&directory.join(word)).ok().and_then(|text| properties::parse(&text).ok());
+                let read =
+                    read_properties_text(&directory.join(word)).ok().and_then(|text| properties::parse(&text).ok());
                 let read = read.into_iter().flatten().map(|property| (property.key, property.value));
                 // Overrides take precedence over the file, wherever they are on the command line.
                 settings.splice(0..0, read);

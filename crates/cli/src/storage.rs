@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, say};
-use raftsman_config::{VoterAddress, process_environment, read_text};
+use raftsman_config::{VoterAddress, process_environment, read_properties_text};
 use raftsman_kafka_tools::features::{print_dependencies, print_mapping};
 use raftsman_sasl::InitialUser;
 use raftsman_server::{ServerConfig, store_initial_controllers, store_initial_users};
@@ -223,7 +223,7 @@ fn info(path: &Path) -> Result<ExitCode, Failure> {
 /// What a node wrote about itself into a directory.
 fn metadata(directory: &Path) -> Result<String, Failure> {
     let path = directory.join("meta.properties");
-    let text = read_text(&path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
+    let text = read_properties_text(&path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
     let read = properties::parse(&text).map_err(|error| Failure::Message(format!("{}: {error}", path.display())))?;
     let values: BTreeMap<String, String> = read.into_iter().map(|property| (property.key, property.value)).collect();
     Ok(values.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(", "))

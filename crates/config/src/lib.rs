@@ -28,8 +28,8 @@ pub use client_security::client_security;
 pub use console::ConsoleConfig;
 pub use default_directory::DEFAULT_DATA_DIRECTORY;
 pub use input::{
-    ConfigError, JavaOptions, Settings, Source, Warning, node_environment, process_environment, read_text,
-    read_text_from, resolve_placeholders,
+    ConfigError, JavaOptions, Settings, Source, Warning, node_environment, process_environment, read_properties_text,
+    read_text, read_text_from, resolve_placeholders,
 };
 pub use listeners::{CONSOLE, HEALTH, PROXY, REGISTRY, is_https, tls_settings};
 pub use listeners::{ControllerBinding, Endpoint, ListenerMap, VoterAddress, join_host_port, parse_host_port};

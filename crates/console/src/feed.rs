@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use raftsman_broker::ReplicaView;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{system_time, timeout};
-use raftsman_replica_manager::ReplicaManager;
 use raftsman_types::WallTime;
 use serde::Serialize;
 use tokio::sync::watch;
@@ -40,7 +40,7 @@ impl Feed {
     }
 
     /// Follows the metadata of this broker until it stops.
-    pub async fn follow(&self, broker_status: &BrokerStatus, metadata: &MetadataCache, replicas: &ReplicaManager) {
+    pub async fn follow(&self, broker_status: &BrokerStatus, metadata: &MetadataCache, replicas: &ReplicaView) {
         let mut images = metadata.subscribe();
         let mut before = images.borrow_and_update().clone();
         let mut in_contact = replicas.is_in_contact();

@@ -43,7 +43,8 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
+use raftsman_broker::ReplicaView;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::peers::Consoles;
 use raftsman_client::{ClientOptions, Security};
@@ -54,7 +55,6 @@ use raftsman_http::passwords::Passwords;
 use raftsman_http::response::Failure;
 use raftsman_metadata::{Authorizer, Operation, Resource, StaticSettings};
 use raftsman_net::panics::contain_future;
-use raftsman_replica_manager::ReplicaManager;
 use raftsman_types::{BrokerId, Caller};
 
 use disks::DiskCache;
@@ -91,7 +91,7 @@ pub(crate) struct Parts {
     static_settings: StaticSettings,
     /// `None` if users need no login.
     pub(crate) logins: Option<Logins>,
-    replicas: ReplicaManager,
+    replicas: ReplicaView,
     broker_status: Arc<BrokerStatus>,
     schemas: Box<dyn raftsman_http::schemas::Source>,
     clients: Clients,
@@ -105,7 +105,7 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    pub(crate) fn new(broker: &BrokerState, options: ConsoleOptions) -> Parts {
+    pub(crate) fn new(broker: &BrokerView, options: ConsoleOptions) -> Parts {
         let client_options = ClientOptions {
             security: options.security,
             connect_timeout: CONNECT_TIMEOUT,
@@ -129,7 +129,7 @@ impl Parts {
             authorizer: broker.config.authorizer.clone(),
             static_settings: broker.config.raw.clone(),
             replicas: broker.replicas.clone(),
-            broker_status: broker.broker_status.clone(),
+            broker_status: broker.status.clone(),
             schemas: Box::new(broker.schemas.clone()),
             clients: Clients::new(options.bootstrap, client_options),
             may_write: options.may_write,

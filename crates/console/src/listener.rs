@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_http::HttpThread;
 use raftsman_net::listener::{HttpLimits, ListeningSocket};
 
@@ -20,7 +20,7 @@ const CONSOLE_LIMITS: HttpLimits = HttpLimits {
 
 /// # Errors
 /// The system cannot create a thread or an event queue.
-pub fn start(socket: ListeningSocket, broker: &BrokerState, options: ConsoleOptions) -> io::Result<HttpThread> {
+pub fn start(socket: ListeningSocket, broker: &BrokerView, options: ConsoleOptions) -> io::Result<HttpThread> {
     let parts = Arc::new(Parts::new(broker, options));
     let router = router::console(parts.clone());
     let beside = async move {

@@ -51,7 +51,9 @@ pub(crate) fn closed_console(image: MetadataImage, broker: SocketAddr, log_dir: 
             Default::default(),
             None,
         )),
-        replicas: ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
+        replicas: raftsman_broker::ReplicaView::new(
+            ReplicaManager::open(ReplicaConfig::new(node_id), vec![directory], link, Handle::current()).unwrap(),
+        ),
         broker_status,
         schemas: Box::new(raftsman_http::schemas::sample::Sample::default()),
         clients: Clients::new(broker.to_string(), options),

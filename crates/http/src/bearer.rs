@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, StatusCode};
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, system_time};
 use raftsman_metadata::MetadataImage;
@@ -35,7 +35,7 @@ pub struct BearerTokens {
 }
 
 impl BearerTokens {
-    pub fn new(broker: &BrokerState) -> BearerTokens {
+    pub fn new(broker: &BrokerView) -> BearerTokens {
         let servers = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
         BearerTokens { listeners: servers.filter(|it| it.takes_bearer_tokens()).collect(), ..Default::default() }
     }

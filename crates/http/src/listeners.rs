@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::Router;
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_env::runtime::current_thread;
 use raftsman_env::thread::{self, JoinHandle};
 use raftsman_net::listener::{Acceptor, HttpLimits, ListeningSocket, serve_http};
@@ -59,7 +59,7 @@ impl HttpThread {
     /// The system cannot create a thread or an event queue.
     pub fn registry(
         socket: ListeningSocket,
-        broker: &BrokerState,
+        broker: &BrokerView,
         needs_authentication: bool,
     ) -> io::Result<HttpThread> {
         let router = router::registry(RegistryEndpoint::new(broker, needs_authentication));

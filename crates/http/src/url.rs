@@ -1,5 +1,7 @@
 //! Hosts and paths of URLs.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
 use std::net::IpAddr;
 
 /// Whether no other site can have this name.
@@ -16,12 +18,13 @@ pub fn host_name(host: &str) -> String {
     name.trim_end_matches('.').to_ascii_lowercase()
 }
 
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
+
 /// A name as a part of a URL's path.
 pub fn escape(name: &str) -> String {
-    form_urlencoded::byte_serialize(name.as_bytes()).collect::<String>().replace('+', "%20")
+    utf8_percent_encode(name, ESCAPED).to_string()
 }
 
 pub fn unescape(part: &str) -> String {
-    let protected = part.replace('+', "%2B").replace('&', "%26").replace('=', "%3D");
-    form_urlencoded::parse(protected.as_bytes()).map(|(name, _)| name).collect()
+    percent_decode_str(part).decode_utf8_lossy().into_owned()
 }

@@ -5,9 +5,10 @@ use std::process::ExitCode;
 
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::{ConnectionArguments, TopicFilter, chosen, parse_datetime};
+use raftsman_cli_support::kafka::{ConnectionArguments, TopicFilter, chosen};
 use raftsman_cli_support::output::{complain, say};
 use raftsman_client::{Client, OffsetAt};
+use raftsman_schemas::readable::parse_datetime;
 use raftsman_types::TopicPartition;
 
 /// The flags of kafka-get-offsets.sh.

@@ -94,11 +94,6 @@ fn setup_advice(error: &io::Error) -> &'static str {
     }
 }
 
-/// Quotes a word of a shell command in an error message.
-pub(crate) fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
-}
-
 /// The cause of a read that failed with a media error.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]

@@ -28,7 +28,7 @@ mod topic_source;
 
 pub use acl::{
     Acl, AclFilter, Acls, Denial, DenialCause, Operation, PatternType, Permission, Resource, ResourceType, Right,
-    grant_advice, shell_word,
+    grant_advice,
 };
 pub use authorizer::{Authorizer, AuthorizerSettings};
 pub use config::{ConfigResource, ConfigResourceType, Settings};

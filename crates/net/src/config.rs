@@ -2,6 +2,8 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use raftsman_settings::{NodeSettings, default_from_settings, node};
+
 /// Threads, sizes and limits of connections. Every limit is on by default (`docs/limits.md`).
 #[derive(Debug, Clone)]
 pub struct NetworkConfig {
@@ -69,11 +71,19 @@ pub const MAX_CONNECTIONS: usize = 100_000;
 /// Default of [`NetworkConfig::reserved_for_brokers`] if the number of open files is not limited.
 pub const RESERVED_FOR_BROKERS: usize = 512;
 
-impl Default for NetworkConfig {
-    fn default() -> NetworkConfig {
-        NetworkConfig {
-            num_network_threads: 3,
-            socket_request_max_bytes: 104_857_600,
+/// In Kafka, a negative idle time means "never".
+const NEVER: Duration = Duration::from_secs(u32::MAX as u64);
+
+impl NetworkConfig {
+    /// The caller lowers the limits that depend on the machine.
+    ///
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S) -> Result<NetworkConfig, S::Error> {
+        let idle_ms: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
+        Ok(NetworkConfig {
+            num_network_threads: settings.number(node::NUM_NETWORK_THREADS)?,
+            socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
             queued_max_bytes: 512 << 20,
             receive_buffers_bytes: 128 << 20,
             max_in_flight_requests: 64,
@@ -82,13 +92,15 @@ impl Default for NetworkConfig {
             max_connections_per_ip: MAX_CONNECTIONS / 2,
             is_per_ip_limit_derived: false,
             max_connections_per_ip_overrides: HashMap::new(),
-            max_connection_creation_rate: i32::MAX as u32,
+            max_connection_creation_rate: settings.number(node::MAX_CONNECTION_CREATION_RATE)?,
             listeners: HashMap::new(),
-            connections_max_idle: Duration::from_secs(600),
+            connections_max_idle: u64::try_from(idle_ms).map_or(NEVER, Duration::from_millis),
             first_request_timeout: Duration::from_secs(30),
             max_pending_authentications: 4096,
             frame_timeout: Duration::from_secs(30),
             grpc_silence_limit: Duration::from_secs(2),
-        }
+        })
     }
 }
+
+default_from_settings!(NetworkConfig);

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use raftsman_settings::{NodeSettings, Setting, default_from_settings, node};
 use raftsman_types::MonotonicTime;
 
 /// The time over which usage is averaged.
@@ -14,13 +15,18 @@ pub struct Window {
     pub sample: Duration,
 }
 
-impl Default for Window {
-    fn default() -> Window {
-        Window { samples: 11, sample: Duration::from_secs(1) }
-    }
-}
+default_from_settings!(Window, [node::QUOTA_WINDOW_NUM, node::QUOTA_WINDOW_SIZE_SECONDS]);
 
 impl Window {
+    /// # Errors
+    /// A value is negative.
+    pub fn from_settings<S: NodeSettings>(
+        settings: &S,
+        [samples, seconds]: [Setting<i32>; 2],
+    ) -> Result<Window, S::Error> {
+        Ok(Window { samples: settings.number(samples)?, sample: Duration::from_secs(settings.number(seconds)?) })
+    }
+
     pub(crate) fn span(self) -> Duration {
         self.sample.saturating_mul(self.samples)
     }

@@ -4,7 +4,7 @@ use crate::batch::RecordBatch;
 use crate::error::BatchError;
 
 /// Consecutive batches in one or more buffers. The usual single buffer needs no allocation.
-pub type Chunks = smallvec::SmallVec<[Bytes; 1]>;
+pub type Chunks = smallvec::SmallVec<Bytes, 1>;
 
 /// Splits consecutive batches, as in a fetch response or a segment, without copying.
 ///

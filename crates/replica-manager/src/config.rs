@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use raftsman_metadata::StaticSettings;
 use raftsman_net::Security;
+use raftsman_settings::{Defaults, NodeSettings, default_from_settings, node};
 use raftsman_tiering::Bucket;
 use raftsman_types::BrokerId;
 
 use crate::contact::deletion_guard::DeletionGuard;
-
-pub(crate) const DEFAULT_FILE_DELETE_DELAY: Duration = Duration::from_secs(60);
-pub(crate) const DEFAULT_RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Settings of a broker's replicas.
 #[derive(Debug, Clone)]
@@ -118,55 +116,74 @@ pub struct RemoteConfig {
 impl RemoteConfig {
     /// Creates a configuration for `bucket` with the default settings.
     pub fn new(bucket: Arc<dyn Bucket>) -> RemoteConfig {
-        RemoteConfig {
+        let Ok(config) = RemoteConfig::from_settings(&Defaults, bucket);
+        config
+    }
+
+    /// The caller sets `writer_id`, and lowers the limits that depend on the machine's memory.
+    ///
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, bucket: Arc<dyn Bucket>) -> Result<RemoteConfig, S::Error> {
+        Ok(RemoteConfig {
             bucket,
             writer_id: 0,
-            task_interval: Duration::from_secs(30),
-            backup_interval: None,
-            delete_delay: Duration::from_secs(3600),
-            uploads: 10,
-            cache_bytes: 256 << 20,
-            lookup_timeout: Duration::from_secs(30),
-            copy_bytes_per_second: i64::MAX,
-            fetch_bytes_per_second: i64::MAX,
-        }
+            task_interval: settings.millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,
+            backup_interval: settings.get(node::BACKUP_INTERVAL_MS).map(|ms| Duration::from_millis(ms.unsigned_abs())),
+            delete_delay: settings.millis(node::REMOTE_DELETE_DELAY_MS)?,
+            uploads: settings.number(node::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)?,
+            cache_bytes: settings.number(node::REMOTE_CACHE_BYTES)?,
+            lookup_timeout: settings.millis(node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS)?,
+            copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
+            fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
+        })
     }
 }
 
 impl ReplicaConfig {
-    /// Creates a configuration with Kafka's defaults, and our own for settings that Kafka does not have.
+    /// Creates a configuration with the default settings.
     pub fn new(broker_id: BrokerId) -> ReplicaConfig {
-        ReplicaConfig {
+        let Ok(config) = ReplicaConfig::from_settings(&Defaults, broker_id);
+        config
+    }
+
+    /// The caller adds the services, and the numbers of threads and bytes that depend on the machine.
+    ///
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, broker_id: BrokerId) -> Result<ReplicaConfig, S::Error> {
+        let session_timeout = settings.millis(node::BROKER_SESSION_TIMEOUT_MS)?;
+        Ok(ReplicaConfig {
             broker_id,
-            replica_lag_time_max: Duration::from_secs(30),
-            session_timeout: Duration::from_secs(1),
-            inter_broker_security: Security::Plaintext,
-            disk_stall_timeout: Duration::from_secs(2),
-            file: Arc::default(),
-            unusable_directories: Vec::new(),
-            reserved_bytes: 256 << 20,
-            checkpoint_interval: Duration::from_secs(5),
-            retention_check_interval: DEFAULT_RETENTION_CHECK_INTERVAL,
-            cleaner: CleanerConfig::default(),
-            producer_id_expiration_ms: 86_400_000,
-            producer_id_check_interval: Duration::from_secs(600),
+            session_timeout,
+            disk_stall_timeout: 2 * session_timeout,
+            replica_lag_time_max: settings.millis(node::REPLICA_LAG_TIME_MAX_MS)?,
+            reserved_bytes: settings.number(node::LOG_DIRS_RESERVED_BYTES)?,
+            checkpoint_interval: settings.interval(node::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS),
+            retention_check_interval: settings.interval(node::LOG_RETENTION_CHECK_INTERVAL_MS),
+            cleaner: CleanerConfig::from_settings(settings)?,
+            producer_id_expiration_ms: settings.number(node::PRODUCER_ID_EXPIRATION_MS)?,
+            producer_id_check_interval: settings.interval(node::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
+            catch_up_bytes: settings.number(node::REPLICA_FETCH_MAX_BYTES)?,
+            max_batch_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
+            recovery_threads: settings.number(node::NUM_RECOVERY_THREADS_PER_DATA_DIR)?,
+            fetchers: settings.number(node::NUM_REPLICA_FETCHERS)?,
+            mover_threads: settings.get(node::NUM_REPLICA_ALTER_LOG_DIRS_THREADS).and_then(|it| it.try_into().ok()),
+            journal_bytes: settings.number(node::LOG_JOURNAL_BYTES)?,
             credit_bytes: 4 << 20,
             extra_credit_bytes: 0,
-            catch_up_bytes: 1 << 20,
             frame_bytes: 128 << 10,
-            max_batch_bytes: 104_857_600,
-            recovery_threads: 2,
-            fetchers: 1,
             scales_fetchers: false,
             io_threads: 1,
-            mover_threads: None,
             tail_cache_bytes: 64 << 20,
             deferred_bytes: 64 << 20,
+            inter_broker_security: Security::Plaintext,
+            file: Arc::default(),
+            unusable_directories: Vec::new(),
             producer_budget: Arc::default(),
-            journal_bytes: 64 << 20,
             remote: None,
             deletion_guard: None,
-        }
+        })
     }
 }
 
@@ -198,7 +215,7 @@ impl StreamTimeouts {
     }
 }
 
-/// How compacted topics are cleaned: Kafka's `log.cleaner.*` settings and defaults.
+/// How compacted topics are cleaned: Kafka's `log.cleaner.*` settings.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct CleanerConfig {
     /// `log.cleaner.enable`. If false, no topic is compacted, not even `__consumer_offsets`.
@@ -217,16 +234,20 @@ pub struct CleanerConfig {
     pub backoff: Duration,
 }
 
-impl Default for CleanerConfig {
-    fn default() -> CleanerConfig {
-        CleanerConfig {
-            enabled: true,
-            threads: 1,
-            dedupe_buffer_bytes: 128 << 20,
-            load_factor: 0.9,
-            io_buffer_bytes: 512 << 10,
-            io_max_bytes_per_second: f64::MAX,
-            backoff: Duration::from_secs(15),
-        }
+impl CleanerConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S) -> Result<CleanerConfig, S::Error> {
+        Ok(CleanerConfig {
+            enabled: settings.flag(node::LOG_CLEANER_ENABLE),
+            threads: settings.number(node::LOG_CLEANER_THREADS)?,
+            dedupe_buffer_bytes: settings.number(node::LOG_CLEANER_DEDUPE_BUFFER_SIZE)?,
+            load_factor: settings.number(node::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR)?,
+            io_buffer_bytes: settings.number(node::LOG_CLEANER_IO_BUFFER_SIZE)?,
+            io_max_bytes_per_second: settings.number(node::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND)?,
+            backoff: settings.millis(node::LOG_CLEANER_BACKOFF_MS)?,
+        })
     }
 }
+
+default_from_settings!(CleanerConfig);

@@ -91,6 +91,7 @@ pub use partition::{Appender, ConsumerView, LogExtent, ReplicaDescription, Valid
 pub use publish::moving::MoveReplicaError;
 pub use raftsman_log::{RetentionHold, TransactionMarker};
 pub use raftsman_records::ConsumerLag;
+pub use raftsman_replication::ISR_REQUEST_LIFETIME;
 pub use requests::append::{Acks, AppendError, AppendOrigin, Appended};
 pub use requests::deletion::{DeleteRecordsError, RecordsDeleted};
 pub use requests::mirror::{MirrorChange, MirrorLog};

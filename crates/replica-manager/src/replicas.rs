@@ -128,14 +128,14 @@ impl Replicas {
     }
 
     /// Handles a follower's response to a leadership check (a probe). After a process pause, requests wait for these
-    /// responses (see `ReplicaManager::is_listening`). That wait ends once the followers have confirmed that this
+    /// responses (see `ReplicaManager::is_recovering_from_pause`). That wait ends once the followers have confirmed that this
     /// broker still leads all its partitions.
     pub fn on_probe_response(&self) {
         let core = &self.core;
-        if core.contact.is_listening(core.now())
+        if core.contact.is_recovering_from_pause(core.now())
             && self.partitions.sorted().iter().all(|partition| partition.leader_certainty() != Some(Certainty::Lost))
         {
-            core.contact.stop_listening();
+            core.contact.end_pause_recovery();
         }
         core.contact.on_probe_response();
     }

@@ -13,6 +13,8 @@ const MAX_SAVED: Duration = Duration::from_secs(1);
 const MAX_OWED: Duration = Duration::from_secs(10);
 /// Once the quota is used up, transfers pause until it holds the bytes that accrue in this time.
 const RESUME_AFTER: Duration = Duration::from_millis(100);
+// Otherwise the quota could never hold enough to resume.
+const _: () = assert!(RESUME_AFTER.as_millis() < MAX_SAVED.as_millis());
 
 /// The replication throttle (KIP-73): a token bucket for the bytes that a broker sends, or receives, for throttled
 /// replicas that are out of sync.

@@ -143,13 +143,13 @@ impl ControllerContact {
 
     /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
     /// partitions.
-    pub fn is_listening(&self, now: MonotonicTime) -> bool {
+    pub fn is_recovering_from_pause(&self, now: MonotonicTime) -> bool {
         now < self.listens_until && !self.is_deposed && !self.is_live(now)
     }
 
-    /// Ends the wait after a process pause, so that [`is_listening`](Self::is_listening) returns false. Call it once
+    /// Ends the wait after a process pause, so that [`is_recovering_from_pause`](Self::is_recovering_from_pause) returns false. Call it once
     /// this broker knows whether it still leads its partitions.
-    pub fn stop_listening(&mut self) {
+    pub fn end_pause_recovery(&mut self) {
         self.listens_until = MonotonicTime::default();
     }
 }
@@ -223,12 +223,12 @@ mod tests {
     }
 
     #[test]
-    fn pauses_are_looked_for_four_times_in_a_session_and_listening_can_end_early() {
+    fn pauses_are_looked_for_four_times_in_a_session_and_the_recovery_can_end_early() {
         let mut contact = ControllerContact::new(at(0), SESSION);
         assert!(contact.detect_pause(at(4500)));
         assert_eq!(contact.next_pause_check(), at(4750));
-        contact.stop_listening();
-        assert!(!contact.is_listening(at(4501)));
+        contact.end_pause_recovery();
+        assert!(!contact.is_recovering_from_pause(at(4501)));
     }
 
     #[test]
@@ -237,14 +237,14 @@ mod tests {
         for ms in (250..=2000).step_by(250) {
             assert!(!contact.detect_pause(at(ms)));
         }
-        assert!(!contact.is_listening(at(2000)), "the process was not paused, and no controller answered");
+        assert!(!contact.is_recovering_from_pause(at(2000)), "the process was not paused, and no controller answered");
         assert!(contact.detect_pause(at(4500)));
-        assert!(contact.is_listening(at(4999)));
-        assert!(!contact.is_listening(at(5000)));
+        assert!(contact.is_recovering_from_pause(at(4999)));
+        assert!(!contact.is_recovering_from_pause(at(5000)));
         contact.on_heartbeat_response(at(4510), 0);
-        assert!(!contact.is_listening(at(4600)), "it is in contact again");
+        assert!(!contact.is_recovering_from_pause(at(4600)), "it is in contact again");
         assert!(contact.detect_pause(at(9000)));
         contact.depose();
-        assert!(!contact.is_listening(at(9001)), "it was replaced meanwhile");
+        assert!(!contact.is_recovering_from_pause(at(9001)), "it was replaced meanwhile");
     }
 }

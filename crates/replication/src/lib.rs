@@ -51,8 +51,8 @@ pub use contact::ControllerContact;
 pub use credit_window::CreditWindow;
 pub use follower::{Follower, FollowerEffect, FollowerEvent};
 pub use leader::{
-    FollowerConfirmation, FollowerTrouble, IsrProposal, IsrResponse, Leader, LeaderEffect, LeaderEvent, LeaderSettings,
-    LeadershipView, NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
+    FollowerConfirmation, FollowerTrouble, ISR_REQUEST_LIFETIME, IsrProposal, IsrResponse, Leader, LeaderEffect,
+    LeaderEvent, LeaderSettings, LeadershipView, NotEnoughReplicas, ReplicaView, SubscribeRequest, SubscriptionKey,
 };
 pub use peer_link::{PeerLink, Reachability};
 pub use position::{Durability, LogPosition};

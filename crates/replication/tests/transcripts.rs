@@ -151,7 +151,8 @@ impl Stage {
 
     fn lead(&mut self, line: &Line<'_>) -> Vec<String> {
         let mut effects = Vec::new();
-        let settings = LeaderSettings { replica_lag_time_max: Duration::from_secs(30), ..Default::default() };
+        let settings =
+            LeaderSettings { replica_lag_time_max: Duration::from_secs(30), follower_silence: Duration::from_secs(2) };
         let me = BrokerId(line.number("me") as i32);
         let leader = Leader::new(settings, me, line.view(), line.log(), line.number("hw"), self.now, &mut effects);
         self.leader = Some(leader);

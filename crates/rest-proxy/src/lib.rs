@@ -25,7 +25,7 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_broker::cluster::{BrokerStatus, MetadataCache};
 use raftsman_broker::config::BrokerConfig;
 use raftsman_broker::schemas::SchemaService;
@@ -58,13 +58,13 @@ pub(crate) struct Proxy {
 }
 
 impl Proxy {
-    pub fn new(broker: &BrokerState, bootstrap: String, needs_authentication: bool, options: ProxyOptions) -> Proxy {
+    pub fn new(broker: &BrokerView, bootstrap: String, needs_authentication: bool, options: ProxyOptions) -> Proxy {
         Proxy {
             options,
             bootstrap,
             config: broker.config.clone(),
             metadata: broker.metadata.clone(),
-            broker_status: broker.broker_status.clone(),
+            broker_status: broker.status.clone(),
             schemas: broker.schemas.clone(),
             record_clock: raftsman_http::record_clock(broker),
             authenticator: needs_authentication.then(|| ApiAuthenticator::new(broker)),

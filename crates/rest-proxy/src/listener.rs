@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use axum::Router;
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_config::ProxyOptions;
 use raftsman_http::{API_LIMITS, HttpThread};
 use raftsman_net::listener::ListeningSocket;
@@ -17,7 +17,7 @@ use crate::{Proxy, router};
 /// The system cannot create a thread or an event queue.
 pub fn start(
     socket: ListeningSocket,
-    broker: &BrokerState,
+    broker: &BrokerView,
     bootstrap: String,
     needs_authentication: bool,
     options: ProxyOptions,

@@ -14,7 +14,7 @@ use crate::node_security::NodeSecurity;
 use crate::remote::remote_config;
 use crate::start_error::StartError;
 use crate::takeover::FromKafka;
-use crate::wiring::{broker_config, controller_config};
+use crate::wiring::{broker_config, controller_config, replica_config};
 
 /// Derives everything from the settings that [`Server::start`](crate::Server::start) derives. Reads keystores and
 /// asks an OAuth provider for its keys, but opens no port and writes no file.
@@ -33,7 +33,7 @@ fn derive(config: &ServerConfig, directories: &Directories) -> Result<Option<Con
     network(&config.settings, Machine::detect())?;
     let controller = config.roles.controller.then(|| controller_config(config, &security, directories)).transpose()?;
     if config.roles.broker {
-        broker_config(config, &security, None)?;
+        replica_config(&config.settings, &broker_config(config, &security, None)?)?;
     }
     Ok(controller)
 }

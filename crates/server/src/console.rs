@@ -16,7 +16,7 @@ pub(crate) fn start(config: &ServerConfig, security: &NodeSecurity, broker: &Bro
     let started = try_start(config.console.as_ref()?, security, broker);
     let report = |error: &String| {
         tracing::error!("this node has no console: {error}");
-        Service::Console.report_down(&broker.state().config.conditions, config.node_id, error);
+        Service::Console.report_down(&broker.state().services.conditions, config.node_id, error);
     };
     started.inspect_err(report).ok()?
 }
@@ -48,7 +48,7 @@ fn try_start(
         single_sign_on: security.single_sign_on.clone(),
         host_names: console.host_names.iter().chain([&console.host]).chain(public_host).cloned().collect(),
     };
-    raftsman_console::start(socket, state, options).map(Some).map_err(|error| error.to_string())
+    raftsman_console::start(socket, &broker.view(), options).map(Some).map_err(|error| error.to_string())
 }
 
 /// The address at which an in-process client reaches this node's inter-broker listener.

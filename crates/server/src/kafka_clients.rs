@@ -15,12 +15,11 @@ use raftsman_net::{NetworkThreads, ProvisionalAuth};
 use raftsman_settings::node;
 use raftsman_types::BrokerId;
 
-use crate::logging;
 use crate::network::{Machine, network};
 use crate::node_security::NodeSecurity;
 use crate::start_error::StartError;
 use crate::users::token_key;
-use crate::wiring::in_force;
+use crate::wiring::{in_force, node_services};
 
 /// The same limit as for requests from brokers to a controller.
 const MAX_REQUEST_BYTES: usize = 8 << 20;
@@ -69,18 +68,16 @@ pub(crate) fn start(
         node_id: BrokerId(config.node_id),
         cluster_id: cluster_id.map(Arc::from),
         listeners,
-        stores: Some(security.certificates.stores(config)),
         controller_endpoints: controllers(config, security, address),
         controller_security: security.to_controllers.clone(),
         delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
         in_force: in_force(config, &of_brokers),
         token_key: token_key(settings),
         raw: settings.given(),
-        loggers: logging::loggers(),
-        conditions: conditions.clone(),
         ..BrokerConfig::new(security.authorizer.clone())
     };
-    let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, metadata.clone())));
+    let services = node_services(config, security, conditions);
+    let apis = ControllerApis::new(Arc::new(ControllerNode::new(node, services, metadata.clone())));
     let network = NetworkConfig {
         num_network_threads: 1,
         socket_request_max_bytes: MAX_REQUEST_BYTES,

@@ -6,7 +6,6 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, ToSocketAddrs};
-use std::time::Duration;
 
 use raftsman_broker::config::{MAX_CONNECTIONS, NetworkConfig, RESERVED_FOR_BROKERS};
 use raftsman_config::{ConfigError, ServerConfig, Settings};
@@ -83,8 +82,6 @@ pub(crate) fn check_open_files(is_combined: bool) -> Result<(), ConfigError> {
 /// # Errors
 /// A number is out of range, or an entry of `max.connections.per.ip.overrides` is malformed.
 pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkConfig, ConfigError> {
-    let defaults = NetworkConfig::default();
-    let idle: i64 = settings.number(node::CONNECTIONS_MAX_IDLE_MS)?;
     let max_connections = max_connections(settings, machine)?;
     let memory = budgets(settings, machine.memory_bytes)?;
     let config = NetworkConfig {
@@ -92,7 +89,6 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
             Some(given) => given,
             None => default_network_threads(settings, machine)?,
         },
-        socket_request_max_bytes: settings.number(node::SOCKET_REQUEST_MAX_BYTES)?,
         queued_max_bytes: memory.requests,
         receive_buffers_bytes: memory.receive_buffers,
         max_connections,
@@ -104,12 +100,8 @@ pub(crate) fn network(settings: &Settings, machine: Machine) -> Result<NetworkCo
         },
         is_per_ip_limit_derived: !settings.is_given(node::MAX_CONNECTIONS_PER_IP),
         max_connections_per_ip_overrides: overrides(settings)?,
-        max_connection_creation_rate: settings.number(node::MAX_CONNECTION_CREATION_RATE)?,
         listeners: limits_of_listeners(settings)?,
-        // In Kafka a negative time means "never".
-        connections_max_idle: u64::try_from(idle)
-            .map_or(Duration::from_secs(u64::from(u32::MAX)), Duration::from_millis),
-        ..defaults
+        ..NetworkConfig::from_settings(settings)?
     };
     if config.max_connections_per_ip == 0
         && !config.is_per_ip_limit_derived

@@ -10,7 +10,7 @@ use raftsman_env::process::substitute;
 use raftsman_env::random::random;
 use raftsman_metadata::{ConfigResourceType, MetadataImage, StaticSettings};
 use raftsman_object_storage::{BucketConfig, InvalidBucket, ObjectBucket};
-use raftsman_settings::{Setting, node, topic};
+use raftsman_settings::{NodeSettings, node, topic};
 use raftsman_tiering::Bucket;
 
 use crate::memory::{budgets, memory_limit};
@@ -22,7 +22,6 @@ use crate::mount_points::require_mounted;
 /// A setting is missing, or two contradict each other.
 pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig>, ConfigError> {
     let settings = &config.settings;
-    let millis = |setting: Setting<i64>| settings.number(setting).map(Duration::from_millis);
     let backup_interval = settings.given_number(node::BACKUP_INTERVAL_MS)?.map(Duration::from_millis);
     let is_enabled = settings.flag(node::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
     if !is_enabled && backup_interval.is_some() {
@@ -45,7 +44,7 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
         tracing::warn!("{enable} has no effect without {url}: Kafka's plugins for tiered storage are not loaded");
         return Ok(None);
     }
-    let delete_delay = millis(node::REMOTE_DELETE_DELAY_MS)?;
+    let delete_delay = settings.millis(node::REMOTE_DELETE_DELAY_MS)?;
     if backup_interval.is_some_and(|interval| interval >= delete_delay) {
         let (delay, ms) = (node::REMOTE_DELETE_DELAY_MS, delete_delay.as_millis());
         let allowed = format!("less than {delay} ({ms}), or the last backup's objects may be deleted before the next");
@@ -54,16 +53,10 @@ pub(crate) fn remote_config(config: &ServerConfig) -> Result<Option<RemoteConfig
     let bucket = open_bucket(config).map_err(|error| ConfigError::Contradiction(error.to_string()))?;
     let memory = budgets(settings, memory_limit())?;
     Ok(Some(RemoteConfig {
-        task_interval: millis(node::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)?,
-        backup_interval,
-        delete_delay,
         uploads: memory.uploads / MemoryBudgets::UPLOAD_BYTES,
         cache_bytes: memory.remote_cache,
-        lookup_timeout: millis(node::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS)?,
-        copy_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND)?,
-        fetch_bytes_per_second: settings.number(node::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND)?,
-        bucket,
         writer_id: random(),
+        ..RemoteConfig::from_settings(settings, bucket)?
     }))
 }
 
@@ -96,7 +89,7 @@ fn names_no_bucket(config: &ServerConfig) -> bool {
 pub(crate) async fn lacks_bucket(broker: &BrokerHandle) -> String {
     let state = broker.state();
     // The cached image is empty until the metadata has this broker's registration.
-    if state.config.remote.is_none()
+    if state.services.remote.is_none()
         && metadata_is_current(state).wait_for(|is_current| *is_current).await.is_ok()
         && let Some(name) = tiered_topic(&state.metadata.load())
     {

@@ -20,7 +20,7 @@ pub(crate) fn start_registry(
 ) -> Option<HttpThread> {
     let listener = config.registry.as_ref()?;
     start(broker, Service::Registry, node::SCHEMA_REGISTRY_LISTENER, listener, |socket| {
-        HttpThread::registry(socket.with_tls(security.registry.clone()), broker.state(), listener.needs_authentication)
+        HttpThread::registry(socket.with_tls(security.registry.clone()), &broker.view(), listener.needs_authentication)
     })
 }
 
@@ -29,7 +29,7 @@ pub(crate) fn start_proxy(config: &ServerConfig, security: &NodeSecurity, broker
     start(broker, Service::Proxy, node::HTTP_PROXY_LISTENER, listener, |socket| {
         let socket = socket.with_tls(security.proxy.clone());
         let bootstrap = own_address(broker).map_err(io::Error::other)?;
-        raftsman_rest_proxy::start(socket, broker.state(), bootstrap, listener.needs_authentication, options.clone())
+        raftsman_rest_proxy::start(socket, &broker.view(), bootstrap, listener.needs_authentication, options.clone())
     })
 }
 
@@ -47,7 +47,7 @@ fn start(
             "this node serves no {}: {why}; choose a free port and an address of this machine, and restart the node",
             service.name()
         );
-        service.report_down(&config.conditions, config.node_id.0, &why);
+        service.report_down(&broker.state().services.conditions, config.node_id.0, &why);
     };
     ListeningSocket::bind(host, *port).and_then(serve).map_err(report).ok()
 }

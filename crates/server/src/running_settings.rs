@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use raftsman_broker::BrokerHandle;
+use raftsman_broker::api::BrokerState;
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::SETTING_NOT_APPLIED;
 use raftsman_config::Settings;
@@ -83,17 +84,17 @@ async fn apply(broker: &BrokerHandle, settings: Settings) -> Outcomes {
 
 /// Returns whether all settings were applied.
 fn report(broker: &BrokerHandle, outcomes: Outcomes, is_new: bool) -> bool {
-    let config = &broker.state().config;
+    let BrokerState { config, services, .. } = &**broker.state();
     for (of, outcome) in &outcomes {
         let Err(error) = outcome else {
-            config.conditions.clear(&SETTING_NOT_APPLIED, of);
+            services.conditions.clear(&SETTING_NOT_APPLIED, of);
             continue;
         };
         if is_new {
             tracing::error!("cannot apply the dynamic settings of {of} on this node: {error}");
         }
         let message = format!("broker {} cannot apply the dynamic settings of {of}: {error}", config.node_id);
-        config.conditions.raise(of, Condition::new(&SETTING_NOT_APPLIED, message));
+        services.conditions.raise(of, Condition::new(&SETTING_NOT_APPLIED, message));
     }
     outcomes.iter().all(|(_, outcome)| outcome.is_ok())
 }

@@ -2,6 +2,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use raftsman_broker::config::MemoryBudgets;
+use raftsman_broker::config::NodeServices;
+use raftsman_broker::faults::FaultFile;
 use raftsman_broker::{BoundListener, Broker, BrokerConfig};
 use raftsman_conditions::NodeConditions;
 use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
@@ -23,7 +25,7 @@ use crate::self_check::AdvertisedAddress;
 use crate::start_error::StartError;
 use crate::supervisor::Supervisor;
 use crate::takeover::FromKafka;
-use crate::wiring::{broker_config, controller_config};
+use crate::wiring::{broker_config, controller_config, node_services, replica_config};
 use crate::{console, kafka_clients, rest};
 
 pub struct Server;
@@ -82,13 +84,18 @@ impl Server {
         let broker = match config.roles.broker {
             true => {
                 let locked = directories.take_locked(&config.log_dirs);
-                let zero_copy = directories.zero_copy.clone();
-                let has_joined = directories.earlier_life().is_some();
                 let broker = broker_config(&config, &security, directories.cluster_id())?;
-                let broker = BrokerConfig { remote, zero_copy, has_joined, conditions: conditions.clone(), ..broker };
+                let broker = BrokerConfig { has_joined: directories.earlier_life().is_some(), ..broker };
+                let replicas = replica_config(&config.settings, &broker)?;
+                let services = NodeServices {
+                    remote,
+                    zero_copy: directories.zero_copy.clone(),
+                    faults: config.temporary_cluster.as_deref().map(FaultFile::in_directory),
+                    ..node_services(&config, &security, &conditions)
+                };
                 check_budgets(&config, &broker.memory);
                 raftsman_http::limit_memory(&broker.memory);
-                Some(Broker::start(broker, locked, sockets)?)
+                Some(Broker::start(broker, replicas, services, locked, sockets)?)
             }
             false => None,
         };

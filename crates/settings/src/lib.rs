@@ -15,6 +15,7 @@ mod broker_config;
 mod group_settings;
 pub mod listener;
 mod metrics_subscription;
+mod node_settings;
 mod protection;
 pub mod retention;
 mod row;
@@ -27,6 +28,7 @@ mod value;
 pub use broker_config::{BrokerConfigScope, DynamicBrokerConfig};
 pub use group_settings::GroupSettings;
 pub use metrics_subscription::{ClientTrait, MetricsSubscription};
+pub use node_settings::{Defaults, NodeSettings};
 pub use protection::MissingProtection;
 pub use row::{
     ConfigKey, ConfigKind, ConfigUpdate, Copied, Danger, Guard, Handling, InvalidConfig, OfGroup, OfNode,

@@ -35,7 +35,7 @@ pub use pause::PauseDetector;
 pub use scram::{ScramCredential, ScramMechanism};
 pub use streaks::{Recurrence, Streak, Streaks};
 pub use subject::SubjectNameStrategy;
-pub use text::{listed, listed_of, plural, size, span, truncated};
+pub use text::{listed, listed_of, plural, shell_word, size, span, truncated};
 pub use time::{MonotonicTime, WallTime};
 pub use topic::{InvalidTopicName, TopicIdPartition, TopicPartition, is_internal_topic, validate_topic_name};
 pub use user_groups::UserGroups;

@@ -1,4 +1,4 @@
-//! Lists and plurals in messages.
+//! Lists, plurals, sizes and shell words in messages.
 
 use std::borrow::Cow;
 
@@ -42,20 +42,14 @@ pub fn span(ms: i64) -> String {
     }
 }
 
-/// Bytes with three digits and a unit.
+/// Bytes with a decimal unit, such as `1.5 MB`.
 pub fn size(bytes: u64) -> String {
-    const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
-    if bytes < 1_000 {
-        return format!("{bytes} B");
-    }
-    let mut value = bytes as f64 / 1e3;
-    let mut unit = 0;
-    // 999.95 would be shown as 1000.0.
-    while value >= 999.95 && unit + 1 < UNITS.len() {
-        value /= 1e3;
-        unit += 1;
-    }
-    format!("{value:.1} {}", UNITS[unit])
+    bytesize::ByteSize(bytes).display().si().to_string()
+}
+
+/// Quotes a word for a POSIX shell, if necessary.
+pub fn shell_word(word: &str) -> Cow<'_, str> {
+    shlex::Quoter::new().allow_nul(true).quote(word).expect("only NUL cannot be quoted")
 }
 
 #[cfg(test)]

@@ -14,9 +14,10 @@ use raftsman_protocol::{ApiKey, Reader, RequestHeader};
 use raftsman_types::{Caller, ErrorCode};
 
 use super::connection_state::ConnectionState;
+use super::console_user::effective_caller;
 use super::registry::{APIS, Api, Call, reject_version};
 use super::steering::FailureWatch;
-use super::{BrokerState, CloseReason, Context, console_user, response_memory, startup_gate};
+use super::{BrokerState, CloseReason, Context, response_memory, startup_gate};
 use crate::clients::{Failure, Identity, Registration, Subject};
 use crate::peers::is_of_broker;
 use crate::quotas::{CallerQuotas, ConnectionQuotas};
@@ -109,7 +110,7 @@ impl ClientConnection {
                 None => format!("no API has the key {}; is this a client of Kafka's protocol?", header.api_key),
             }));
         };
-        let caller = console_user::resolve(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
+        let caller = effective_caller(&self.state, caller.with_client_id(header.client_id.as_deref()), api.key)?;
         if is_authenticated && !std::mem::replace(&mut self.is_identified, true) {
             self.identify(&caller);
         }
@@ -145,11 +146,11 @@ impl ClientConnection {
             response = Box::pin(lazy(move |_| shared.lookups.on_started()).then(|()| response));
         }
         let overlaps = may_overlap(self.previous_api.replace(api), api);
-        Ok(match self.state.replicas.listening() {
+        Ok(match self.state.replicas.pause_recovery() {
             None => Dispatched { response, overlaps },
             // After a process pause, the request waits until this broker knows whether it still leads its partitions.
             // Overlapping is disabled so that the connection's later requests cannot overtake it.
-            Some(listening) => Dispatched { response: Box::pin(listening.then(|()| response)), overlaps: false },
+            Some(recovery) => Dispatched { response: Box::pin(recovery.then(|()| response)), overlaps: false },
         })
     }
 }

@@ -144,7 +144,7 @@ pub fn console_client_id(incarnation: IncarnationId, user: Option<&Caller>) -> S
 ///
 /// # Errors
 /// The client id names a user, but the connection is not from a broker or the API does not allow impersonation.
-pub(super) fn resolve(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, CloseReason> {
+pub(super) fn effective_caller(state: &BrokerState, caller: Caller, key: ApiKey) -> Result<Caller, CloseReason> {
     let authorizer = &state.config.authorizer;
     let named = caller.client_id.as_deref().and_then(parse);
     let is_node = || {

@@ -13,7 +13,7 @@ use super::connection_state::ConnectionState;
 use super::fetch_sessions::FetchSessions;
 use crate::clients::Clients;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache, ProducerIds};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::coordinator::{CoordinatorService, MarkerWriter, RequestContext, ShareStateService, TransactionService};
 use crate::deletion::Deletion;
 use crate::metrics::RequestMetrics;
@@ -70,6 +70,7 @@ impl Context {
 /// The parts of a broker that handlers use.
 pub struct BrokerState {
     pub config: Arc<BrokerConfig>,
+    pub services: NodeServices,
     /// This broker's id and epoch, and whether it is fenced.
     pub broker_status: Arc<BrokerStatus>,
     pub metadata: MetadataCache,

@@ -32,7 +32,7 @@ pub(super) struct RequestFaults<'a> {
 impl<'a> RequestFaults<'a> {
     /// `None` outside temporary clusters, and for the brokers' own requests.
     pub fn of(ctx: &'a Context, request: RequestKind) -> Option<RequestFaults<'a>> {
-        let file = ctx.state.config.faults.as_ref()?;
+        let file = ctx.state.services.faults.as_ref()?;
         let is_broker = ctx.caller.principal == Principal::Node
             || ctx.caller.client_id.as_deref().is_some_and(|id| id.starts_with(BROKER_CLIENT_PREFIX));
         (!is_broker).then(|| RequestFaults { ctx, file, request, counted: Vec::new() })

@@ -119,10 +119,10 @@ async fn create(ctx: &Context, topic: &InternalTopic, creation: &Mutex<Option<In
                 condition = condition.with_remedy("Find `auto-creat` in the broker's log, which has the cause");
             }
             // The condition ends when clients stop asking, or when another broker has created the topic.
-            return ctx.state.config.conditions.raise_for(Recurrence::RETRIES.max_gap, name, condition);
+            return ctx.state.services.conditions.raise_for(Recurrence::RETRIES.max_gap, name, condition);
         }
         // The backoff ends early if the topic appears, because another broker may create it.
         let _ = timeout(RETRY, images.wait_for(exists)).await;
     }
-    ctx.state.config.conditions.clear(&INTERNAL_TOPIC_MISSING, name);
+    ctx.state.services.conditions.clear(&INTERNAL_TOPIC_MISSING, name);
 }

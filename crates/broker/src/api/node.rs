@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_protocol::ApiKey;
 
 use crate::cluster::{ControllerClient, MetadataCache};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::metrics::RequestMetrics;
 
 /// The interface shared by brokers and controllers. A handler that needs only this trait can run on either.
@@ -13,6 +13,7 @@ pub trait Node {
         false
     }
     fn config(&self) -> &BrokerConfig;
+    fn services(&self) -> &NodeServices;
     fn metadata(&self) -> &MetadataCache;
     /// Returns the client that sends requests to the active controller.
     fn controller(&self) -> &ControllerClient;

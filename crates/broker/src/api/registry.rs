@@ -222,6 +222,10 @@ impl Node for BrokerState {
         &self.config
     }
 
+    fn services(&self) -> &crate::config::NodeServices {
+        &self.services
+    }
+
     fn metadata(&self) -> &MetadataCache {
         &self.metadata
     }

@@ -75,6 +75,10 @@ impl BrokerHandle {
         &self.state
     }
 
+    pub fn view(&self) -> crate::BrokerView {
+        crate::BrokerView::of(&self.state)
+    }
+
     /// The metrics of the broker's connections; `None` after shutdown.
     pub fn network(&self) -> Option<Arc<NetworkMetrics>> {
         self.parts.as_ref().map(|parts| parts.threads.metrics().clone())

@@ -13,7 +13,7 @@ use raftsman_net::listener::ListeningSocket;
 pub use handle::{BrokerHandle, Health};
 pub use start::metadata_is_current;
 
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices, ReplicaConfig};
 use raftsman_replica_manager::OpenError;
 
 /// A listener with its bound socket. The caller binds the socket, which allows port 0 and inherited sockets.
@@ -45,9 +45,11 @@ impl Broker {
     /// Returns a [`StartError`] if startup fails. No part of the broker is left running.
     pub fn start(
         config: BrokerConfig,
+        replicas: ReplicaConfig,
+        services: NodeServices,
         directories: Vec<LogDirectory>,
         listeners: Vec<BoundListener>,
     ) -> Result<BrokerHandle, StartError> {
-        start::start(config, directories, listeners)
+        start::start(config, replicas, services, directories, listeners)
     }
 }

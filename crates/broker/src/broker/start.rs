@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::random::random;
-use raftsman_env::runtime::{Handle, Runtime, boxed, current_thread, multi_thread};
+use raftsman_env::runtime::{Runtime, boxed, current_thread, multi_thread};
 use raftsman_env::task::JoinSet;
 use raftsman_env::thread;
 use raftsman_env::time::{Instant, sleep};
@@ -27,7 +27,7 @@ use crate::cluster::{
     BrokerStatus, ControllerClient, MetadataCache, MetadataCredentials, MetadataSubscriber, MetadataWatch, ProducerIds,
     Publisher, Registration, Session, SessionObserver, StatusSnapshot, kernel_boot_id, report_removals,
 };
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::coordinator::{CoordinatorService, ShareStateService, TransactionService};
 use crate::deletion::{self, Deletion};
 use crate::metrics::RequestMetrics;
@@ -50,6 +50,8 @@ const MAX_DISK_READERS: usize = 32;
 // tidy: long because it creates the parts of a broker in the order of their dependencies
 pub(super) fn start(
     mut config: BrokerConfig,
+    replicas: ReplicaConfig,
+    mut services: NodeServices,
     directories: Vec<LogDirectory>,
     listeners: Vec<BoundListener>,
 ) -> Result<BrokerHandle, StartError> {
@@ -61,13 +63,13 @@ pub(super) fn start(
     let lifecycle = runtime("lifecycle", 1)?;
     let available = thread::available_parallelism().unwrap_or(1);
     let usual_threads = available.div_ceil(2).min(MAX_BACKGROUND_THREADS);
-    let background = runtime("background", usual_threads.max(config.fetchers.min(available)))?;
+    let background = runtime("background", usual_threads.max(replicas.fetchers.min(available)))?;
     let incarnation = IncarnationId(Uuid::from_random(random()));
     let metadata = MetadataCache::default();
     let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, config.cluster_id.clone()));
-    let deletion = Deletion::open(&mut config, &broker_status, &metadata);
+    let deletion = Deletion::open(&config, &mut services, &broker_status, &metadata);
     let config = Arc::new(config);
-    config.budgets.configure(&config, &metadata.load());
+    services.budgets.configure(&config, &metadata.load());
     let controller = ControllerClient::new(
         lifecycle.handle().clone(),
         broker_status.clone(),
@@ -76,25 +78,50 @@ pub(super) fn start(
         config.controller_security.clone(),
         Duration::from_millis(config.session_timeout_ms),
     );
-    let replicas = open_replicas(&config, directories, &controller, &deletion, background.handle())?;
+    let is_open = |path: &&PathBuf| directories.iter().any(|directory| directory.path() == path.as_path());
+    let replicas = ReplicaConfig {
+        unusable_directories: config.log_dirs.iter().filter(|path| !is_open(path)).cloned().collect(),
+        producer_budget: services.budgets.producers.clone(),
+        remote: services.remote.clone(),
+        deletion_guard: Some(deletion.status.clone()),
+        ..replicas
+    };
+    let replicas =
+        ReplicaManager::open(replicas, directories, Arc::new(controller.clone()), background.handle().clone())?;
     let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
     let peers = Peers::new(config.node_id, config.inter_broker_security.clone());
     let tokio = background.handle().clone();
-    let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio.clone());
-    let coordinator =
-        CoordinatorService::new(&config, replicas.clone(), create_topics.clone(), share_states.clone(), tokio.clone());
-    let producer_ids = Arc::new(ProducerIds::new(controller.clone(), config.conditions.clone()));
+    let share_states = ShareStateService::new(&config, &services, replicas.clone(), peers.clone(), tokio.clone());
+    let coordinator = CoordinatorService::new(
+        &config,
+        &services,
+        replicas.clone(),
+        create_topics.clone(),
+        share_states.clone(),
+        tokio.clone(),
+    );
+    let producer_ids = Arc::new(ProducerIds::new(controller.clone(), services.conditions.clone()));
     let groups = coordinator.clone();
     let ids = producer_ids.source();
-    let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
+    let transactions =
+        TransactionService::new(&config, &services, replicas.clone(), peers.clone(), groups, ids, tokio.clone());
     let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics);
-    let share = ShareService::new(&config, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
+    let share =
+        ShareService::new(&config, &services, replicas.clone(), share_states.clone(), dead_letters, tokio.clone());
     share.guard_jobs(config.node_id, config.raw.clone());
     let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
     let create_topic = own_topic_creator(&controller);
     let state = Arc::new(BrokerState {
-        schemas: SchemaService::new(&config, &metadata, &replicas, &controller, &quotas, create_topic, tokio),
-        links: link_service(&config, &metadata, &replicas, &controller, peers.clone()),
+        schemas: SchemaService::new(
+            (&config, &services),
+            &metadata,
+            &replicas,
+            &controller,
+            &quotas,
+            create_topic,
+            tokio,
+        ),
+        links: link_service(&config, &services, &metadata, &replicas, &controller, peers.clone()),
         lag_memory: crate::lag::LagMemory::default(),
         deletion,
         share_states,
@@ -107,6 +134,7 @@ pub(super) fn start(
         blocked_offsets: Default::default(),
         responses: raftsman_net::ResponseBudget::new(config.memory.responses),
         config: config.clone(),
+        services,
         broker_status,
         quotas,
         metadata,
@@ -161,46 +189,6 @@ fn settle_listeners(config: &mut BrokerConfig, bound: &[BoundListener]) -> Resul
 
 fn runtime(name: &str, threads: usize) -> std::io::Result<Runtime> {
     multi_thread(name, threads).max_blocking_threads(MAX_DISK_READERS).build()
-}
-
-fn open_replicas(
-    config: &BrokerConfig,
-    directories: Vec<LogDirectory>,
-    controller: &ControllerClient,
-    deletion: &Deletion,
-    runtime: &Handle,
-) -> Result<ReplicaManager, StartError> {
-    let is_open = |path: &&PathBuf| directories.iter().any(|directory| directory.path() == path.as_path());
-    let replica_config = ReplicaConfig {
-        unusable_directories: config.log_dirs.iter().filter(|path| !is_open(path)).cloned().collect(),
-        replica_lag_time_max: Duration::from_millis(config.replica_lag_time_max_ms),
-        session_timeout: Duration::from_millis(config.session_timeout_ms),
-        inter_broker_security: config.inter_broker_security.clone(),
-        reserved_bytes: config.reserved_bytes,
-        journal_bytes: config.journal_bytes,
-        tail_cache_bytes: config.memory.recent_batches,
-        deferred_bytes: config.memory.pending_appends,
-        producer_budget: config.budgets.producers.clone(),
-        disk_stall_timeout: 2 * Duration::from_millis(config.session_timeout_ms),
-        file: Arc::new(config.raw.clone()),
-        cleaner: config.cleaner,
-        checkpoint_interval: config.high_watermark_checkpoint_interval,
-        recovery_threads: config.recovery_threads,
-        fetchers: config.fetchers,
-        scales_fetchers: config.scales_fetchers,
-        io_threads: config.io_threads,
-        extra_credit_bytes: config.memory.replication,
-        catch_up_bytes: config.catch_up_bytes,
-        mover_threads: config.mover_threads,
-        retention_check_interval: config.log_retention_check_interval,
-        producer_id_check_interval: config.producer_id_check_interval,
-        producer_id_expiration_ms: config.producer_id_expiration_ms,
-        max_batch_bytes: config.network.socket_request_max_bytes,
-        remote: config.remote.clone(),
-        deletion_guard: Some(deletion.status.clone()),
-        ..ReplicaConfig::new(config.node_id)
-    };
-    Ok(ReplicaManager::open(replica_config, directories, Arc::new(controller.clone()), runtime.clone())?)
 }
 
 type Bound = Vec<(Arc<str>, std::net::SocketAddr)>;
@@ -332,7 +320,7 @@ fn join_cluster(state: &Arc<BrokerState>, lifecycle: &Runtime, wants_shutdown: w
         client: state.controller.clone(),
         broker_status: state.broker_status.clone(),
         cache: state.metadata.clone(),
-        conditions: state.config.conditions.clone(),
+        conditions: state.services.conditions.clone(),
         registration: registration(state),
         observer: Arc::new(Replicas(state.clone())),
         heartbeat_interval: Duration::from_millis(state.config.heartbeat_interval_ms.max(1)),
@@ -400,16 +388,16 @@ impl SessionObserver for Replicas {
     fn condition(&self) -> raftsman_metadata::BrokerCondition {
         let condition = self.0.replicas.condition();
         self.0.transactions.peers().set_unreachable(condition.unreachable.keys().copied().collect());
-        raftsman_metadata::BrokerCondition { limits: self.0.config.budgets.node_limits(&self.0.config), ..condition }
+        raftsman_metadata::BrokerCondition { limits: self.0.services.budgets.node_limits(&self.0.config), ..condition }
     }
 
     fn coordinator_memory(&self) -> CoordinatorMemory {
         let shards = crate::coordinator::shard_bytes(&self.0.coordinator, &self.0.transactions, &self.0.share_states);
-        CoordinatorMemory { shards, ..self.0.config.budgets.coordinator_memory() }
+        CoordinatorMemory { shards, ..self.0.services.budgets.coordinator_memory() }
     }
 
     fn on_forecasts(&self, forecasts: Vec<BudgetForecast>) {
-        *self.0.config.budgets.forecasts.lock() = forecasts;
+        *self.0.services.budgets.forecasts.lock() = forecasts;
     }
 
     fn can_resume_directories(&self) -> bool {
@@ -448,7 +436,7 @@ impl SessionObserver for Replicas {
 impl MetadataSubscriber for Replicas {
     fn publish(&self, delta: &MetadataDelta, image: &Arc<MetadataImage>) {
         self.0.deletion.status.observe(image, || self.0.replicas.find_newer_log(image));
-        self.0.config.budgets.configure(&self.0.config, image);
+        self.0.services.budgets.configure(&self.0.config, image);
         self.0.replicas.publish(delta, image);
     }
 }

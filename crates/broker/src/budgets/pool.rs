@@ -158,7 +158,7 @@ fn pool_with_margin(config: &BrokerConfig) -> usize {
 
 /// Adapts the pool and the buffers to the state that requests add and remove.
 pub(crate) async fn follow_usage(state: Arc<BrokerState>, threads: Arc<NetworkThreads>) {
-    let (config, budgets) = (&*state.config, &state.config.budgets);
+    let (config, budgets) = (&*state.config, &state.services.budgets);
     loop {
         budgets.resize_pool(config, &budgets.pool.lock());
         let (requests, responses) = budgets.buffer_limits(config);
@@ -182,7 +182,7 @@ mod tests {
         config.limits.partition_bytes = Some(77 << 20);
         let mut image = MetadataImage::default();
         image.partition_counts.live = partitions * 1024;
-        let budgets = &config.budgets;
+        let budgets = ClientBudgets::default();
         budgets.configure(&config, &image);
         let mut charge = budgets.coordinators.charge(Budget::Offsets);
         charge.set(offsets * MIB);
@@ -201,12 +201,13 @@ mod tests {
 
     #[test]
     fn producers_borrow_only_what_is_free() {
+        let budgets = ClientBudgets::default();
         let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
-        config.budgets.configure(&config, &MetadataImage::default());
+        budgets.configure(&config, &MetadataImage::default());
         let borrowable = |partitions: usize, budget: usize| {
-            config.budgets.producers.memory.set_limit(budget * MIB);
+            budgets.producers.memory.set_limit(budget * MIB);
             let pool = PoolState { partition_bytes: partitions * MIB, ..PoolState::default() };
-            config.budgets.borrowable(&config, &pool) / MIB
+            budgets.borrowable(&config, &pool) / MIB
         };
         assert_eq!(borrowable(0, 8), 98);
         assert_eq!(borrowable(80, 8), 18);
@@ -216,12 +217,13 @@ mod tests {
 
     #[test]
     fn borrowed_memory_stays_available_to_the_other_budgets() {
+        let budgets = ClientBudgets::default();
         let config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
-        let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&config.budgets.producers.memory));
+        let mut producers = raftsman_types::BudgetCharge::new(Arc::clone(&budgets.producers.memory));
         producers.set(200 * MIB);
-        config.budgets.configure(&config, &MetadataImage::default());
-        assert_eq!(config.budgets.coordinators.limit(Budget::Groups) / MIB, 99);
-        assert_eq!(config.budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 99);
+        budgets.configure(&config, &MetadataImage::default());
+        assert_eq!(budgets.coordinators.limit(Budget::Groups) / MIB, 99);
+        assert_eq!(budgets.node_limits(&config).partition_bytes.unwrap() as usize / MIB, 99);
     }
 
     #[test]
@@ -234,7 +236,7 @@ mod tests {
     fn only_a_pooled_budget_blames_the_largest_other_state() {
         let mut config = BrokerConfig { memory: MemoryBudgets::within(Some(256 * MIB)), ..BrokerConfig::default() };
         config.raw.insert("offsets.max.bytes".into(), "1".into());
-        let budgets = &config.budgets;
+        let budgets = ClientBudgets::default();
         budgets.configure(&config, &MetadataImage::default());
         let mut ids = budgets.coordinators.charge(Budget::TransactionalIds);
         ids.set(90 * MIB);

@@ -43,7 +43,7 @@ pub(crate) fn describe(state: &BrokerState, is_visible: &dyn Fn(&str) -> bool) -
 }
 
 fn describe_budgets(state: &BrokerState) -> Vec<DescribedBudget> {
-    let budgets = &state.config.budgets;
+    let budgets = &state.services.budgets;
     let requested_by = |client: Option<ClientName>| {
         client.map_or_else(DescribedBudget::default, |client| DescribedBudget {
             principal: client.principal.to_string().into(),

@@ -12,7 +12,7 @@ use crate::api::BrokerState;
 
 /// Registers each component whose state shows what is wrong with it.
 pub(crate) fn watch(state: &Arc<BrokerState>) {
-    let conditions = &state.config.conditions;
+    let conditions = &state.services.conditions;
     conditions.watch(state, |state| Vec::from_iter(state.quotas.condition(state.config.node_id)));
     conditions.watch(state, symptoms::conditions);
     storage::watch(state);

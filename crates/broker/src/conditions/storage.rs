@@ -8,7 +8,7 @@ use raftsman_conditions::Condition;
 use crate::api::BrokerState;
 
 pub(super) fn watch(state: &Arc<BrokerState>) {
-    let conditions = &state.config.conditions;
+    let conditions = &state.services.conditions;
     conditions.watch(state, |state| state.replicas.conditions());
     conditions.watch(state, |state| Vec::from_iter(state.deletion.bucket_outage()));
     conditions.watch_blocking("its replicas", state, |state| state.replicas.log_conditions());

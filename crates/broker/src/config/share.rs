@@ -1,14 +1,12 @@
 use std::time::Duration;
 
-pub use raftsman_coordinator::groups::ShareGroupConfig;
+use raftsman_settings::{NodeSettings, Setting, default_from_settings, node};
 
 use super::Bounded;
 
-/// The settings of share groups, their record locks and `__share_group_state`.
+/// The settings of share sessions, record locks and `__share_group_state`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShareConfig {
-    /// The membership and session settings.
-    pub groups: ShareGroupConfig,
     /// `group.share.max.share.sessions`: the maximum number of share consumers with a session on this broker.
     pub max_sessions: usize,
     /// `group.share.delivery.count.limit`, with the bounds for a group's own value.
@@ -42,6 +40,13 @@ pub struct Limit {
 }
 
 impl Limit {
+    /// Like [`Bounded::from_settings`], for a count.
+    fn from_settings<S: NodeSettings>(settings: &S, [default, min, max]: [Setting<i32>; 3]) -> Result<Limit, S::Error> {
+        let default = settings.number(default)?;
+        let min = i64::min(default, settings.number(min)?);
+        Ok(Limit { default, min, max: i64::max(default, settings.number(max)?) })
+    }
+
     /// Returns the value that applies to a group: its override `own`, or the default if it has none. The override is
     /// clamped to `min..=max`, because the bounds may have changed since it was set.
     pub fn of(self, own: Option<i32>) -> i64 {
@@ -49,21 +54,45 @@ impl Limit {
     }
 }
 
-impl Default for ShareConfig {
-    fn default() -> ShareConfig {
-        ShareConfig {
-            groups: ShareGroupConfig::default(),
-            max_sessions: 2_000,
-            delivery_count: Limit { default: 5, min: 2, max: 10 },
-            record_lock: Bounded { default_ms: 30_000, min_ms: 15_000, max_ms: 3_600_000 },
-            record_locks: Limit { default: 2_000, min: 100, max: 4_000 },
-            creates_dead_letter_topics: false,
-            dead_letter_prefix: "dlq.".to_owned(),
-            write_timeout: Duration::from_secs(5),
-            topic_num_partitions: 50,
-            topic_replication_factor: 3,
-            topic_min_insync_replicas: 2,
-            topic_segment_bytes: 104_857_600,
-        }
+impl ShareConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S) -> Result<ShareConfig, S::Error> {
+        Ok(ShareConfig {
+            max_sessions: settings.number(node::GROUP_SHARE_MAX_SHARE_SESSIONS)?,
+            delivery_count: Limit::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_DELIVERY_COUNT_LIMIT,
+                    node::GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT,
+                    node::GROUP_SHARE_MAX_DELIVERY_COUNT_LIMIT,
+                ],
+            )?,
+            record_lock: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_RECORD_LOCK_DURATION_MS,
+                    node::GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS,
+                    node::GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS,
+                ],
+            )?,
+            record_locks: Limit::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS,
+                    node::GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS,
+                    node::GROUP_SHARE_MAX_PARTITION_MAX_RECORD_LOCKS,
+                ],
+            )?,
+            creates_dead_letter_topics: settings.flag(node::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE),
+            dead_letter_prefix: settings.get(node::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX).unwrap_or_default(),
+            write_timeout: settings.millis(node::SHARE_COORDINATOR_WRITE_TIMEOUT_MS)?,
+            topic_num_partitions: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS)?,
+            topic_replication_factor: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)?,
+            topic_min_insync_replicas: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR)?,
+            topic_segment_bytes: settings.number(node::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES)?,
+        })
     }
 }
+
+default_from_settings!(ShareConfig);

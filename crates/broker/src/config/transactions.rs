@@ -1,31 +1,28 @@
-pub use raftsman_coordinator::transactions::TransactionsConfig;
+use raftsman_coordinator::transactions::TransactionCoordinatorConfig;
+use raftsman_settings::{NodeSettings, node};
 
 /// The settings of transactions and of `__transaction_state`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TransactionConfig {
-    /// The settings of the transaction coordinator's state machine.
-    pub machine: TransactionsConfig,
-    /// `transaction.partition.verification.enable`.
+    pub coordinator: TransactionCoordinatorConfig,
     pub verifies_partitions: bool,
-    /// `transaction.state.log.num.partitions`.
     pub topic_num_partitions: i32,
-    /// `transaction.state.log.replication.factor`.
     pub topic_replication_factor: i16,
-    /// `transaction.state.log.min.isr`.
     pub topic_min_insync_replicas: i32,
-    /// `transaction.state.log.segment.bytes`.
     pub topic_segment_bytes: i32,
 }
 
-impl Default for TransactionConfig {
-    fn default() -> TransactionConfig {
-        TransactionConfig {
-            machine: TransactionsConfig::default(),
-            verifies_partitions: true,
-            topic_num_partitions: 50,
-            topic_replication_factor: 3,
-            topic_min_insync_replicas: 2,
-            topic_segment_bytes: 104_857_600,
-        }
+impl TransactionConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S) -> Result<TransactionConfig, S::Error> {
+        Ok(TransactionConfig {
+            coordinator: TransactionCoordinatorConfig::from_settings(settings)?,
+            verifies_partitions: settings.flag(node::TRANSACTION_PARTITION_VERIFICATION_ENABLE),
+            topic_num_partitions: settings.number(node::TRANSACTION_STATE_LOG_NUM_PARTITIONS)?,
+            topic_replication_factor: settings.number(node::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)?,
+            topic_min_insync_replicas: settings.number(node::TRANSACTION_STATE_LOG_MIN_ISR)?,
+            topic_segment_bytes: settings.number(node::TRANSACTION_STATE_LOG_SEGMENT_BYTES)?,
+        })
     }
 }

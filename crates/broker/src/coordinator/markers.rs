@@ -14,7 +14,7 @@ use raftsman_types::{BrokerId, ErrorCode, TopicIdPartition, TopicPartition};
 
 use super::{CoordinatorService, OFFSETS_TOPIC};
 use crate::conditions::operations::WRITE_MARKERS;
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::peers::{Batches, Marker, Peers};
 
 /// The timeout for committing a marker on this broker. After a timeout, the transaction coordinator retries.
@@ -35,6 +35,7 @@ impl MarkerWriter {
     /// Creates a writer whose requests to other brokers run on `tokio`.
     pub fn new(
         config: &BrokerConfig,
+        services: &NodeServices,
         replicas: ReplicaManager,
         groups: CoordinatorService,
         peers: Peers,
@@ -47,7 +48,7 @@ impl MarkerWriter {
             groups,
             elsewhere,
             peers,
-            conditions: config.conditions.clone(),
+            conditions: services.conditions.clone(),
         }
     }
 

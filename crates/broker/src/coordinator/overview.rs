@@ -62,10 +62,7 @@ impl CoordinatorService {
             .collect();
         let mut counts = BTreeMap::new();
         for response in asked {
-            let response = match response {
-                Ok(response) => response,
-                Err(receiver) => self.runtime.await_response(self.timeout(&Request::ListGroups), receiver).await,
-            };
+            let response = self.runtime.await_response(self.timeout(&Request::ListGroups), response).await;
             // Skip a `__consumer_offsets` partition that is loading or changing its leader. Its groups are counted by a
             // later call, or by the new leader.
             let Ok(Reply::ListGroups(Ok(groups))) = response else { continue };

@@ -15,11 +15,11 @@ use raftsman_metadata::{ConfigResourceType, MetadataDelta, MetadataImage, Partit
 use raftsman_protocol::Str;
 use raftsman_replica_manager::{Clock, TransactionMarker};
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, MonotonicTime, TopicId, TopicIdPartition, Uuid};
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore};
 
 use super::batches::Limits;
 use super::incident_log::{IncidentLog, Line};
-use super::shard_driver::{ShardDriver, ShardReply};
+use super::shard_driver::{Response, ShardDriver, ShardReply};
 use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;
@@ -236,18 +236,15 @@ impl<M: Machine> Runtime<M> {
         if let Some(proof) = self.log.proof_of_leadership(driver.at) {
             proof.await;
         }
-        match driver.ask(request_context, request) {
-            Ok(response) => response,
-            Err(receiver) => self.await_response(timeout, receiver).await,
-        }
+        self.await_response(timeout, driver.ask(request_context, request)).await
     }
 
-    /// Waits for a response, indefinitely if `timeout` is `None`.
-    pub async fn await_response(
-        &self,
-        timeout: Option<Duration>,
-        receiver: oneshot::Receiver<ShardReply<M>>,
-    ) -> ShardReply<M> {
+    /// Waits for a deferred response, indefinitely if `timeout` is `None`.
+    pub async fn await_response(&self, timeout: Option<Duration>, response: Response<M>) -> ShardReply<M> {
+        let receiver = match response {
+            Response::Ready(reply) => return reply,
+            Response::Deferred(receiver) => receiver,
+        };
         let received = match timeout {
             None => Ok(receiver.await),
             Some(timeout) => raftsman_env::time::timeout(timeout, receiver).await,

@@ -3,9 +3,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use raftsman_coordinator::groups::{
-    self, Call, ConsumerGroupConfig, CoordinatorConfig, Groups, Reply, Request, ShareGroupConfig, StreamsGroupConfig,
-};
+use raftsman_coordinator::groups::{self, Call, CoordinatorConfig, Groups, Reply, Request};
 use raftsman_coordinator::runtime::Suspicion;
 use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::time::Instant;
@@ -13,12 +11,12 @@ use raftsman_metadata::{MetadataDelta, MetadataImage};
 use raftsman_protocol::messages::list_groups::ListedGroup;
 use raftsman_replica_manager::{ReplicaManager, TransactionMarker};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
-use tokio::sync::{Mutex, oneshot};
+use tokio::sync::Mutex;
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
-use super::shard_driver::{ShardDriver, ShardReply};
+use super::shard_driver::{Response, ShardDriver};
 use super::{CLOCK, CommitOrder, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 
 /// A function that creates topics. It returns an error message if any topic still does not exist afterwards.
 pub type TopicCreator = dyn Fn(groups::TopicsToCreate) -> BoxFuture<'static, Option<String>> + Send + Sync;
@@ -37,31 +35,18 @@ impl CoordinatorService {
     /// broker leads. Its tasks run on `runtime`.
     pub fn new(
         config: &BrokerConfig,
+        services: &NodeServices,
         replicas: ReplicaManager,
         create_topics: Arc<TopicCreator>,
         share_states: ShareStateService,
         runtime: Handle,
     ) -> CoordinatorService {
-        let groups = &config.groups;
-        let pure = CoordinatorConfig {
-            initial_rebalance_delay: Duration::from_millis(groups.initial_rebalance_delay_ms),
-            min_session_timeout_ms: groups.min_session_timeout_ms,
-            max_session_timeout_ms: groups.max_session_timeout_ms,
-            max_size: groups.max_size,
-            offset_metadata_max_bytes: groups.offset_metadata_max_bytes,
-            offsets_retention_ms: i64::try_from(groups.offsets_retention_minutes.saturating_mul(60_000))
-                .unwrap_or(i64::MAX),
-            offsets_retention_check_interval: Duration::from_millis(groups.offsets_retention_check_interval_ms),
-            consumer: ConsumerGroupConfig { broker: config.node_id, ..groups.consumer.clone() },
-            share: ShareGroupConfig { broker: config.node_id, ..config.share.groups.clone() },
-            streams: StreamsGroupConfig { broker: config.node_id, ..groups.streams.clone() },
-        };
         let shared = RuntimeConfig {
             broker_id: config.node_id,
-            response_timeout: Duration::from_millis(groups.offsets_commit_timeout_ms),
+            response_timeout: config.groups.offsets_commit_timeout,
             message_max_bytes: config.message_max_bytes,
-            budgets: config.budgets.clone(),
-            conditions: config.conditions.clone(),
+            budgets: services.budgets.clone(),
+            conditions: services.conditions.clone(),
         };
         let dial = move |_: LeaderEpoch, call: Call| match call {
             Call::CreateTopics(asked) => {
@@ -73,7 +58,7 @@ impl CoordinatorService {
                 share_states.clone().initialize(asked).map(groups::CallResult::SharePartitionsInitialized).boxed()
             }
         };
-        CoordinatorService::over(Arc::new(replicas), pure, shared, Arc::new(dial), runtime)
+        CoordinatorService::over(Arc::new(replicas), config.groups.coordinator.clone(), shared, Arc::new(dial), runtime)
     }
 
     /// Creates a group coordinator that stores its records in `log`. Its tasks run on `tokio`.
@@ -101,7 +86,7 @@ impl CoordinatorService {
     pub async fn ask(&self, request_context: &RequestContext, request: &Request) -> Reply {
         self.wait_until_loaded(request).await;
         self.prove_leadership(request).await;
-        self.response_or_rejection(request_context, request, self.put(request_context, request, None)).await
+        self.response_or_rejection(request_context, request, self.submit(request_context, request, None)).await
     }
 
     /// Like [`ask`](Self::ask), but the commits of a connection reach their shards in the order of their first polls.
@@ -120,8 +105,8 @@ impl CoordinatorService {
             self.wait_until_loaded(request).await;
             self.prove_leadership(request).await;
             let context = request_context();
-            match self.put(&context, request, None) {
-                Ok(Ok(Reply::Late(late))) if confirm(late.suspicion).await => {}
+            match self.submit(&context, request, None) {
+                Response::Ready(Ok(Reply::Late(late))) if confirm(late.suspicion).await => {}
                 response => break (context, response),
             }
         };
@@ -148,7 +133,7 @@ impl CoordinatorService {
         verification: &Verification,
     ) -> Reply {
         self.prove_leadership(request).await;
-        self.response_or_rejection(request_context, request, self.put(request_context, request, Some(verification)))
+        self.response_or_rejection(request_context, request, self.submit(request_context, request, Some(verification)))
             .await
     }
 
@@ -172,29 +157,26 @@ impl CoordinatorService {
         &self,
         request_context: &RequestContext,
         request: &Request,
-        response: Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>>,
+        response: Response<Groups>,
     ) -> Reply {
-        let response = match response {
-            Ok(response) => response,
-            Err(receiver) => self.runtime.await_response(self.timeout(request), receiver).await,
-        };
+        let response = self.runtime.await_response(self.timeout(request), response).await;
         let filled_by = |budget| self.runtime.budgets.filled_by(budget).map(|kind| kind.description);
         response.unwrap_or_else(|error| request.explained_rejection(request_context.version, error, &filled_by))
     }
 
-    /// Passes a request to its shard. Returns the response, or a receiver if the response is deferred.
-    fn put(
+    /// Passes a request to its shard.
+    fn submit(
         &self,
         request_context: &RequestContext,
         request: &Request,
         verification: Option<&Verification>,
-    ) -> Result<ShardReply<Groups>, oneshot::Receiver<ShardReply<Groups>>> {
+    ) -> Response<Groups> {
         if let Err(error) = request.check(&self.runtime.config) {
-            return Ok(Err(error));
+            return Response::Ready(Err(error));
         }
         match self.driver_of(request) {
             Ok(driver) => driver.ask_verified(request_context, request, verification),
-            Err(error) => Ok(Err(error)),
+            Err(error) => Response::Ready(Err(error)),
         }
     }
 
@@ -205,10 +187,8 @@ impl CoordinatorService {
         let mut groups = Vec::new();
         let mut error = ErrorCode::None;
         for driver in self.runtime.drivers() {
-            let response = match driver.ask(request_context, &Request::ListGroups) {
-                Ok(response) => response,
-                Err(receiver) => self.runtime.await_response(self.timeout(&Request::ListGroups), receiver).await,
-            };
+            let response = driver.ask(request_context, &Request::ListGroups);
+            let response = self.runtime.await_response(self.timeout(&Request::ListGroups), response).await;
             match response {
                 Ok(Reply::ListGroups(Ok(listed))) => groups.extend(listed),
                 // The partition has moved to another broker, which now lists the partition's groups.

@@ -34,6 +34,12 @@ const COMMIT_RETRY: Duration = Duration::from_millis(100);
 /// The state machine's reply, or an error from the runtime, such as NOT_COORDINATOR or a timeout.
 pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
 
+pub(super) enum Response<M: Machine> {
+    Ready(ShardReply<M>),
+    /// The shard responds later, for example when the request's records are committed.
+    Deferred(oneshot::Receiver<ShardReply<M>>),
+}
+
 /// Drives the shard of one coordinator partition that this broker leads, for one leader epoch.
 pub(super) struct ShardDriver<M: Machine> {
     pub at: TopicIdPartition,
@@ -107,11 +113,7 @@ impl<M: Machine> ShardDriver<M> {
     }
 
     /// Passes a request to the shard. Returns the response, or a receiver if the response is deferred.
-    pub fn ask(
-        self: &Arc<Self>,
-        request_context: &RequestContext,
-        request: &M::Request,
-    ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
+    pub fn ask(self: &Arc<Self>, request_context: &RequestContext, request: &M::Request) -> Response<M> {
         self.ask_verified(request_context, request, None)
     }
 
@@ -122,18 +124,18 @@ impl<M: Machine> ShardDriver<M> {
         request_context: &RequestContext,
         request: &M::Request,
         verification: Option<&Verification>,
-    ) -> Result<ShardReply<M>, oneshot::Receiver<ShardReply<M>>> {
+    ) -> Response<M> {
         if !self.runtime.log.is_serving(self.at, self.leader_epoch) {
             // This broker no longer leads the partition in the shard's epoch. The replica learns that before the
             // coordinator does, which is why the replica is asked.
-            return Ok(Err(ErrorCode::NotCoordinator));
+            return Response::Ready(Err(ErrorCode::NotCoordinator));
         }
         let mut inner = self.inner.lock();
         if let Err(error) = inner.check_active() {
-            return Ok(Err(error));
+            return Response::Ready(Err(error));
         }
         if verification.is_some_and(Verification::is_void) {
-            return Ok(Err(ErrorCode::InvalidTxnState));
+            return Response::Ready(Err(ErrorCode::InvalidTxnState));
         }
         inner.next_request += 1;
         let id = RequestId(inner.next_request);
@@ -142,7 +144,7 @@ impl<M: Machine> ShardDriver<M> {
             && let Some(demand) = shard.demand(&origin, request)
             && let Err(error) = self.runtime.budgets.admit(&demand, request_context)
         {
-            return Ok(Err(error));
+            return Response::Ready(Err(error));
         }
         let (sender, mut receiver) = oneshot::channel();
         inner.waiting.insert(id, sender);
@@ -153,8 +155,8 @@ impl<M: Machine> ShardDriver<M> {
             inner.respond(id, Err(ErrorCode::UnknownServerError));
         }
         match receiver.try_recv() {
-            Ok(response) => Ok(response),
-            Err(_) => Err(receiver),
+            Ok(response) => Response::Ready(response),
+            Err(_) => Response::Deferred(receiver),
         }
     }
 
@@ -166,6 +168,7 @@ impl<M: Machine> ShardDriver<M> {
                 return;
             }
             self.step(&mut inner, Event::Tick);
+            raftsman_env::sync::MutexGuard::unlock_fair(inner);
         }
     }
 

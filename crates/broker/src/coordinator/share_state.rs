@@ -15,7 +15,7 @@ use tokio::sync::Mutex;
 
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::{RequestContext, pruning, timer};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::peers::{Peers, ask_share_state};
 
 /// The backoff before a request to a share coordinator is retried. A metadata update ends the backoff early.
@@ -36,13 +36,19 @@ pub struct ShareStateService {
 impl ShareStateService {
     /// Creates a share coordinator that has no state until [`ShareStateService::publish`] tells it which partitions
     /// this broker leads. Its tasks run on `tokio`.
-    pub fn new(config: &BrokerConfig, replicas: ReplicaManager, peers: Peers, tokio: Handle) -> ShareStateService {
+    pub fn new(
+        config: &BrokerConfig,
+        services: &NodeServices,
+        replicas: ReplicaManager,
+        peers: Peers,
+        tokio: Handle,
+    ) -> ShareStateService {
         let shared = RuntimeConfig {
             broker_id: config.node_id,
             response_timeout: config.share.write_timeout,
             message_max_bytes: config.message_max_bytes,
-            budgets: config.budgets.clone(),
-            conditions: config.conditions.clone(),
+            budgets: services.budgets.clone(),
+            conditions: services.conditions.clone(),
         };
         let dial: Arc<CallSender<ShareState>> = Arc::new(|_, call| match call {});
         let runtime = Runtime::new(tokio.clone(), dial, Arc::new(replicas), (), shared, Arc::new(SystemClock::start()));

@@ -17,7 +17,7 @@ use tokio::sync::Mutex;
 use super::announced_commits::AnnouncedCommits;
 use super::runtime::{CallSender, Runtime, RuntimeConfig, leader_of};
 use super::{CLOCK, CoordinatorService, MarkerWriter, RequestContext, timer};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::peers::{Batches, Marker, Peers};
 use crate::steering::waits;
 
@@ -58,6 +58,7 @@ impl TransactionService {
     /// this broker leads. Its tasks run on `tokio`.
     pub fn new(
         config: &BrokerConfig,
+        services: &NodeServices,
         replicas: ReplicaManager,
         peers: Peers,
         groups: CoordinatorService,
@@ -65,16 +66,16 @@ impl TransactionService {
         tokio: Handle,
     ) -> TransactionService {
         let own_id = config.node_id;
-        let markers = MarkerWriter::new(config, replicas.clone(), groups, peers.clone(), tokio.clone());
+        let markers = MarkerWriter::new(config, services, replicas.clone(), groups, peers.clone(), tokio.clone());
         let shared = RuntimeConfig {
             broker_id: own_id,
             response_timeout: RESPONSE_TIMEOUT,
             message_max_bytes: config.message_max_bytes,
-            budgets: config.budgets.clone(),
-            conditions: config.conditions.clone(),
+            budgets: services.budgets.clone(),
+            conditions: services.conditions.clone(),
         };
         let dial = dial(producer_ids, markers.clone());
-        let machine = config.transactions.machine.clone();
+        let machine = config.transactions.coordinator.clone();
         let runtime = Runtime::new(tokio.clone(), dial, Arc::new(replicas), machine, shared, Arc::new(*CLOCK));
         tokio.spawn(boxed(timer::run(Arc::downgrade(&runtime))));
         let elsewhere = Batches::new(peers.clone(), tokio);

@@ -28,7 +28,7 @@ pub use self::stored::{applied_metadata, stored_suspension, suspend_deletion};
 use self::writers::GuardedBucket;
 use crate::api::BrokerState;
 use crate::cluster::{BrokerStatus, MetadataCache};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 
 const EXCHANGE_INTERVAL: Duration = Duration::from_secs(1);
 /// The first interval between calls of `exchange`. It is short so that a starting broker soon learns the wall-clock
@@ -51,13 +51,18 @@ pub struct Deletion {
 }
 
 impl Deletion {
-    /// Loads the deletion status from the log directories. Also wraps the object storage in `config`, so that no
+    /// Loads the deletion status from the log directories. Also wraps the object storage in `services`, so that no
     /// objects are deleted while a second writer, such as a copy of this cluster, uses the same storage.
-    pub(crate) fn open(config: &mut BrokerConfig, broker: &Arc<BrokerStatus>, metadata: &MetadataCache) -> Deletion {
+    pub(crate) fn open(
+        config: &BrokerConfig,
+        services: &mut NodeServices,
+        broker: &Arc<BrokerStatus>,
+        metadata: &MetadataCache,
+    ) -> Deletion {
         let status = Arc::new(DeletionStatus::load(config.node_id, &config.log_dirs));
         let guard = |remote| Arc::new(GuardedBucket::new(config, remote, &status, broker, metadata));
-        let bucket = config.remote.as_ref().map(guard);
-        if let Some((remote, guarded)) = config.remote.as_mut().zip(bucket.clone()) {
+        let bucket = services.remote.as_ref().map(guard);
+        if let Some((remote, guarded)) = services.remote.as_mut().zip(bucket.clone()) {
             remote.bucket = guarded;
         }
         Deletion { status, bucket }

@@ -66,7 +66,7 @@ pub(super) async fn run(service: SchemaService) {
         let asked = *follower.refresh_requests.borrow_and_update();
         let Err(failure) = follower.step(asked).await else {
             if failing_since.take().is_some() {
-                follower.service.0.config.conditions.clear(&REGISTRY_FAILING, READING);
+                follower.service.0.services.conditions.clear(&REGISTRY_FAILING, READING);
             }
             if std::mem::take(&mut is_logged) {
                 tracing::info!("the schema registry is available again");
@@ -97,12 +97,12 @@ impl Follower {
     /// `_schemas` may belong to an external registry. A missing leader and a broker that has not joined its cluster are
     /// not reported here, because other health checks report them.
     fn report(&self, failure: &Unavailable) {
-        let config = &self.service.0.config;
+        let super::Shared { config, services, .. } = &*self.service.0;
         if !config.serves_schemas || matches!(failure, Unavailable::NotJoined | Unavailable::NoLeader) {
-            return config.conditions.clear(&REGISTRY_FAILING, READING);
+            return services.conditions.clear(&REGISTRY_FAILING, READING);
         }
         let message = format!("broker {} cannot load the schemas: {failure}", config.node_id);
-        config.conditions.raise_after(WAIT_TIMEOUT, READING, Condition::new(&REGISTRY_FAILING, message));
+        services.conditions.raise_after(WAIT_TIMEOUT, READING, Condition::new(&REGISTRY_FAILING, message));
     }
 
     /// Reads once from the leader of `_schemas`, and applies the records. If this broker has caught up, waits for new

@@ -34,7 +34,7 @@ pub use rest::RestRequest;
 pub(crate) use topic::{SERVES_SCHEMAS, new_topic, protector};
 
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::quotas::ClientQuotas;
 
 /// How long a request waits for the leader of `_schemas`. It is long enough for a failover after a broker crash.
@@ -73,6 +73,7 @@ pub struct SchemaService(Arc<Shared>);
 
 struct Shared {
     config: Arc<BrokerConfig>,
+    services: NodeServices,
     broker_status: Arc<BrokerStatus>,
     metadata: MetadataCache,
     replicas: ReplicaManager,
@@ -101,7 +102,7 @@ struct Threads {
 
 impl SchemaService {
     pub(crate) fn new(
-        config: &Arc<BrokerConfig>,
+        (config, services): (&Arc<BrokerConfig>, &NodeServices),
         metadata: &MetadataCache,
         replicas: &ReplicaManager,
         controller: &ControllerClient,
@@ -112,6 +113,7 @@ impl SchemaService {
         let threads = |count| Arc::new(Semaphore::new(count));
         SchemaService(Arc::new(Shared {
             config: config.clone(),
+            services: services.clone(),
             broker_status: controller.broker_status().clone(),
             metadata: metadata.clone(),
             replicas: replicas.clone(),

@@ -140,7 +140,7 @@ impl SchemaService {
             let failure = match location {
                 Ok(Some(location)) => match timeout_at(deadline, self.change_at(location.leader, caller, rest)).await {
                     Ok(Ok(response)) => {
-                        self.0.config.conditions.clear(&REGISTRY_FAILING, WRITING);
+                        self.0.services.conditions.clear(&REGISTRY_FAILING, WRITING);
                         return Ok(response);
                     }
                     Ok(Err(failure)) => failure,
@@ -161,7 +161,7 @@ impl SchemaService {
                 if Instant::now() >= deadline {
                     let message = format!("broker {} cannot write to {TOPIC}: {why}", self.0.config.node_id);
                     let condition = Condition::new(&REGISTRY_FAILING, message);
-                    self.0.config.conditions.raise_for(FAILED_WRITE_SHOWN, WRITING, condition);
+                    self.0.services.conditions.raise_for(FAILED_WRITE_SHOWN, WRITING, condition);
                 }
                 return Err(match may_be_written {
                     true => Response::error(500, 50002, &format!("The change may or may not be in {TOPIC}: {why}")),

@@ -84,6 +84,7 @@ pub struct ShareService(Arc<Inner>);
 
 struct Inner {
     config: ShareConfig,
+    min_session_timeout: Duration,
     shared: Arc<Shared>,
     sessions: Sessions<SharedPartitions>,
     acknowledged: AcknowledgedRecords,
@@ -110,6 +111,7 @@ impl ShareService {
     /// Creates the service. The tasks that persist state changes run on `tokio`.
     pub fn new(
         config: &crate::BrokerConfig,
+        services: &crate::config::NodeServices,
         replicas: ReplicaManager,
         states: ShareStateService,
         dead_letters: DeadLetterTopics,
@@ -120,7 +122,7 @@ impl ShareService {
             states,
             dead_letters,
             write_timeout: config.share.write_timeout,
-            conditions: config.conditions.clone(),
+            conditions: services.conditions.clone(),
             clock: SystemClock::start(),
             tokio,
             waiting_total: Arc::default(),
@@ -130,6 +132,7 @@ impl ShareService {
         });
         let inner = Arc::new(Inner {
             config: config.share.clone(),
+            min_session_timeout: Duration::from_millis(config.groups.coordinator.share.session_timeout.min_ms),
             shared,
             sessions: Sessions::new(config.share.max_sessions),
             acknowledged: AcknowledgedRecords::default(),
@@ -280,7 +283,7 @@ impl ShareService {
     /// A driver that holds records back for later delivery (`has_waits`) is ended but stays in its [`Slot`], so that
     /// the next driver can copy its backoff deadlines.
     pub(crate) fn record_request(&self, group: &Str, now: Instant) {
-        let max_silence = Duration::from_millis(self.0.config.groups.session_timeout.min_ms / 2);
+        let max_silence = self.0.min_session_timeout / 2;
         if self.0.sessions.record_request(group, now).is_some_and(|last| now.duration_since(last) < max_silence) {
             return;
         }

@@ -17,6 +17,8 @@ pub(crate) const LISTED_AFTER_FENCING: Duration = Duration::from_secs(5);
 const METADATA_LAG: Duration = Duration::from_secs(1);
 /// Half of the brokers (every other one, in ID order) prompt their clients this much later.
 const STAGGER: Duration = Duration::from_secs(2);
+// The brokers that prompt later must still list the fenced broker.
+const _: () = assert!(METADATA_LAG.as_millis() + STAGGER.as_millis() < LISTED_AFTER_FENCING.as_millis());
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Steering {

@@ -12,6 +12,8 @@ pub const GRACE: Duration = Duration::from_secs(1);
 pub(super) const LOSS_DETECTION: Duration = Duration::from_millis(40);
 /// How long a refresh waits for a new leader, if this broker has lost its connection to the old one.
 pub(super) const LEADER_ELECTION: Duration = Duration::from_millis(600);
+// The wait for an election begins when the loss is noticed.
+const _: () = assert!(LOSS_DETECTION.as_millis() < LEADER_ELECTION.as_millis());
 /// How long a Metadata or describe request waits for a new topic to become visible. The topic may be queued behind a
 /// slow metadata change, as when this broker takes over hundreds of partitions from a broker that has stopped.
 pub(crate) const NEW_TOPIC: Duration = Duration::from_secs(1);

@@ -12,10 +12,9 @@ use profiles::Profiles;
 use raftsman_client::{Client, ClientOptions};
 use raftsman_env::time::Instant;
 
+use crate::environment::variable;
 use crate::failure::Failure;
-use crate::kafka::{
-    ClientProperties, ConnectionArguments, SERVERS_VARIABLE, connect_within, servers, servers_in, variable,
-};
+use crate::kafka::{ClientProperties, ConnectionArguments, SERVERS_VARIABLE, connect_within, servers, servers_in};
 
 pub const DEFAULT_SERVER: &str = "127.0.0.1:9092";
 pub const REGISTRY_VARIABLE: &str = "SCHEMA_REGISTRY_URL";

@@ -12,10 +12,11 @@ use serde_json::json;
 
 use super::{DEFAULT_SERVER, PROFILE_VARIABLE, SERVERS, Variables};
 use crate::dialog::{Format, confirm};
+use crate::environment::variable;
 use crate::failure::Failure;
 use crate::kafka::{
     ClientProperties, ConnectionArguments, JAAS_CONFIG, Properties, SERVERS_VARIABLE, block_on, jaas_config, key_value,
-    read_values, servers, servers_in, variable,
+    read_values, servers, servers_in,
 };
 use crate::output::{complain, say};
 use crate::private_file::{read_password, write_private};

@@ -13,7 +13,7 @@ use crate::failure::Failure;
 /// The columns in the order of a file without a header.
 const COLUMNS: [&str; 4] = ["group", "topic", "partition", "offset"];
 /// If two separators fit a file equally well, the later one in this list is used.
-const SEPARATORS: [char; 4] = ['|', ',', ';', '\t'];
+const SEPARATORS: [u8; 4] = *b"|,;\t";
 const EXPECTED: &str = "expected topic,partition,offset or group,topic,partition,offset";
 
 /// Offsets by group; the group is empty in a file that has no column for it.
@@ -45,11 +45,15 @@ struct Layout {
     width: usize,
 }
 
-/// Parses lines of `[group,]topic,partition,offset`. Semicolons and tabs are also accepted as separators. Title lines
-/// and a header may precede the data, and extra columns may follow the offset.
+/// Parses lines of `[group,]topic,partition,offset`. Semicolons and tabs are also accepted as separators. A header
+/// may name the columns, and extra columns may follow the offset.
 fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     let text = text.replace("\r\n", "\n");
-    let (separator, rows) = rows(&text);
+    let count = |separator: &u8| text.bytes().filter(|byte| byte == separator).count();
+    let separator = SEPARATORS.into_iter().max_by_key(count).unwrap_or(b',');
+    let lines = text.split(['\n', '\r']).zip(1..);
+    let rows = lines.map(|(line, number)| Row { number, line, cells: cells(line, separator) });
+    let rows = Vec::from_iter(rows.filter(|row| !row.cells.is_empty()));
     let (layout, rows) = layout(&rows, groups)?;
     let mut plan = OffsetPlan::new();
     for row in rows {
@@ -60,7 +64,7 @@ fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
         let offset = offset.ok_or_else(|| wrong(EXPECTED))?;
         let offset = whole(offset).ok_or_else(|| wrong("expected an offset of digits only, like 1500"))?;
         let behind = layout.columns[3].and_then(|column| row.cells.get(column + 1));
-        let may_be_cut = separator == ',' && row.cells.len() > layout.width && (0..1000).contains(&offset);
+        let may_be_cut = separator == b',' && row.cells.len() > layout.width && (0..1000).contains(&offset);
         if may_be_cut && behind.is_some_and(|cell| is_digits(cell, 3..=3)) {
             return Err(wrong("the offset may have a comma in it: write 1500 for 1,500, or add a header"));
         }
@@ -74,75 +78,38 @@ fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     if plan.is_empty() { Err(format!("it has no offsets; {EXPECTED}")) } else { Ok(plan) }
 }
 
-/// Splits the text into rows, using the separator that yields the most lines with at least three cells.
-fn rows(text: &str) -> (char, Vec<Row<'_>>) {
-    let split = |separator: char| {
-        let lines = text.split(['\n', '\r']).zip(1..);
-        let rows = lines.map(|(line, number)| Row { number, line, cells: cells(line, separator) });
-        let mut rows: Vec<Row> = rows.filter(|row| !row.cells.is_empty()).collect();
-        let empty_columns = rows.iter().map(|row| row.cells.iter().take_while(|cell| cell.is_empty()).count()).min();
-        for row in &mut rows {
-            row.cells.drain(..empty_columns.unwrap_or(0));
-        }
-        (separator, rows)
-    };
-    // Spreadsheets may name the separator in a first line such as `sep=;`. That line is later skipped as a title.
-    let told = text.get(..4).filter(|start| start.eq_ignore_ascii_case("sep=")).and_then(|_| text.chars().nth(4));
-    let full_rows = |separator: &char| split(*separator).1.iter().filter(|row| row.cells.len() >= 3).count();
-    split(told.or_else(|| SEPARATORS.into_iter().max_by_key(full_rows)).unwrap_or(','))
-}
-
-fn cells(line: &str, separator: char) -> Vec<String> {
-    let mut is_quoted = false;
-    let parts = line.split(|character: char| {
-        is_quoted ^= character == '"';
-        character == separator && !is_quoted
-    });
-    let mut cells: Vec<String> = parts.map(|cell| cell.trim().trim_matches(['"', '\'']).trim().to_owned()).collect();
-    while cells.last().is_some_and(String::is_empty) {
-        cells.pop();
-    }
+fn cells(line: &str, separator: u8) -> Vec<String> {
+    let reader = csv::ReaderBuilder::new().has_headers(false).delimiter(separator).from_reader(line.as_bytes());
+    // One line of UTF-8 in memory has no errors.
+    let record = reader.into_records().flatten().next().unwrap_or_default();
+    let mut cells = Vec::from_iter(record.iter().map(|cell| cell.trim().to_owned()));
+    while cells.pop_if(|cell| cell.is_empty()).is_some() {}
     cells
 }
 
-/// Returns the layout, and the data rows that follow the titles and the header. A title is a row that has no number
-/// after its first cell.
+/// Returns the layout, and the rows below the header.
 fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<'a>]), String> {
-    let named = |row: &Row| {
-        let columns = COLUMNS.map(|name| row.cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
-        columns[1..].iter().all(Option::is_some).then_some(Layout { columns, width: row.cells.len() })
-    };
-    // Split at all separators, so that a data row with a different separator is not mistaken for a title.
-    let has_numbers = |row: &Row, least: usize| {
-        let is_number = |cell: &&str| whole(cell.trim().trim_matches(['"', '\''])).is_some();
-        row.line.split(SEPARATORS).skip(1).filter(is_number).count() >= least
-    };
-    let mut above = rows.iter().take_while(|row| !has_numbers(row, 2)).enumerate();
-    if let Some((at, layout)) = above.find_map(|(at, row)| Some((at, named(row)?))) {
-        return Ok((layout, &rows[at + 1..]));
+    if let [first, rest @ ..] = rows {
+        let columns = COLUMNS.map(|name| first.cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
+        if columns[1..].iter().all(Option::is_some) {
+            return Ok((Layout { columns, width: first.cells.len() }, rest));
+        }
+        if first.cells.iter().filter_map(|cell| whole(cell)).count() < 2 {
+            let Row { number, line, .. } = first;
+            return Err(format!(
+                "line {number}: {EXPECTED}, or a header with these names; remove any title or `sep=` line, got {line:?}"
+            ));
+        }
     }
-    let is_mistyped = |row: &Row| match row.line.split([' ', ':']).filter(|word| !word.is_empty()).collect::<Vec<_>>()[..]
-    {
-        [_, partition, offset] | [_, _, partition, offset] => whole(partition).and(whole(offset)).is_some(),
-        _ => false,
-    };
-    let (titles, rows) = rows.split_at(rows.iter().take_while(|row| !has_numbers(row, 1) && !is_mistyped(row)).count());
     let names_group = |row: &Row| match row.cells.as_slice() {
         [first, second, _, fourth, ..] => {
             whole(second).is_none() || (groups.contains(&first.as_str()) && whole(fourth).is_some())
         }
         _ => false,
     };
-    let layout = match rows.iter().any(names_group) {
-        true => Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 },
-        false => Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 },
-    };
-    match titles.last().zip(rows.first()) {
-        Some((header, first)) if header.cells.len().min(first.cells.len()) > layout.width => Err(format!(
-            "line {}: it is not clear which column has the offsets: name three of them topic, partition and offset",
-            header.number
-        )),
-        _ => Ok((layout, rows)),
+    match rows.iter().any(names_group) {
+        true => Ok((Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 }, rows)),
+        false => Ok((Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 }, rows)),
     }
 }
 
@@ -177,14 +144,12 @@ mod tests {
             "a;0;5\r\nb;1;1,500\r\n \r\n",
             "a\t0\t5\rb\t1\t1 500",
             "a,0.0,5.0\nb,1.0,1500.00",
-            "\"a\",\"0\",\"5\"\n\n b , 1 , \"1,500\" ,,\n,,\n",
+            "\"a\",\"0\",\"5\"\n\n b , 1 ,\"1,500\",,\n,,\n",
             "Topic,Partition,Offset\na,0,5\nb,1,1500",
-            "sep=;\noffset;partition;topic\n5;0;a\n1500;1;b",
-            "Offsets, as of May 2026\n\na,0,5\nb,1,1500",
-            "Exported,2026-05-17\ntopic,partition,offset,lag\na,0,5,100\nb,1,1500,0",
-            "Thema;Partition;Position\na;0;5\nb;1;1500",
+            "offset;partition;topic\n5;0;a\n1500;1;b",
+            "topic,partition,offset,lag\na,0,5,100\nb,1,1500,0",
             "a,0,5,\"checked, twice\"\nb,1,1500",
-            ",a,0,5\n,b,1,1500",
+            ",topic,partition,offset\n,a,0,5\n,b,1,1500",
             "a,0,5,17\nb,1,1500,180",
         ] {
             assert_eq!(read(text).as_deref(), Ok(":a-0=5 :b-1=1500"), "{text:?}");
@@ -201,7 +166,9 @@ mod tests {
             let error = read(&format!("a,0,5\r\n{line}")).unwrap_err();
             assert!(error.starts_with("line 2: "), "{line:?}: {error}");
         }
-        for first in ["a 0 5", "a:0:5", "topic,partition,lag,new offset"] {
+        for first in
+            ["a 0 5", "Offsets, as of May 2026", "sep=,", "Thema,Partition,Position", "topic,partition,lag,new offset"]
+        {
             assert!(read(&format!("{first}\na,1,7,1500")).unwrap_err().starts_with("line 1: "), "{first}");
         }
         assert!(read("a,0,x\na,1,5").unwrap_err().starts_with("line 1: "), "no title");

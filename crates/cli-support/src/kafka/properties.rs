@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use raftsman_client::Redaction;
-use raftsman_config::{read_text, resolve_placeholders};
+use raftsman_config::{read_properties_text, resolve_placeholders};
 use raftsman_settings::syntax::{properties, similar};
 
 use crate::failure::Failure;
@@ -85,13 +85,13 @@ fn with_java_keys(mut values: BTreeMap<String, String>) -> BTreeMap<String, Stri
 fn read_repeatably(path: &Path) -> std::io::Result<String> {
     static PIPES: Mutex<Vec<(PathBuf, String)>> = Mutex::new(Vec::new());
     if path.is_file() {
-        return read_text(path);
+        return read_properties_text(path);
     }
     let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, text)) = pipes.iter().find(|(known, _)| known == path) {
         return Ok(text.clone());
     }
-    let text = read_text(path)?;
+    let text = read_properties_text(path)?;
     pipes.push((path.to_owned(), text.clone()));
     Ok(text)
 }

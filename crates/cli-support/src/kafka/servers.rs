@@ -1,11 +1,7 @@
+use crate::environment::variable;
 use crate::failure::Failure;
 
 pub const SERVERS_VARIABLE: &str = "KAFKA_BOOTSTRAP_SERVERS";
-
-/// An environment variable, unless it is blank.
-pub fn variable(name: &str) -> Option<String> {
-    std::env::var(name).ok().filter(|value| !value.trim().is_empty())
-}
 
 /// The addresses that a tool was given, or else those in the environment.
 pub fn servers_or_variable(given: Option<&str>) -> Result<String, Failure> {

@@ -55,5 +55,5 @@ pub fn read_schema_file(path: &Path) -> Result<String, Failure> {
     if bytes.len() > limit {
         return Err(Failure::Usage(format!("{shown} is too large: a schema has at most {MAX_SCHEMA_BYTES} bytes")));
     }
-    decode(&bytes).ok_or_else(|| Failure::Usage(format!("{shown} is not a text file; save it as UTF-8")))
+    decode(&bytes).ok_or_else(|| Failure::Usage(format!("{shown} is not text in UTF-8; save it as UTF-8")))
 }

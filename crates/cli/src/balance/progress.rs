@@ -21,11 +21,11 @@ impl Progress {
     /// Prints the progress. On a terminal the line is rewritten in place. Otherwise a new line is printed periodically.
     pub fn show(&mut self, (moved, all): (usize, usize), bytes: u64) {
         let line = line((moved, all), (bytes, self.bytes), self.started.elapsed());
-        self.line.show(&line, moved >= all);
+        self.line.update(line, moved >= all);
     }
 
-    pub fn end(&self) {
-        self.line.end();
+    pub fn end(&mut self) {
+        self.line.clear();
     }
 }
 

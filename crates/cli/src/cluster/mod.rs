@@ -29,6 +29,7 @@ use raftsman_cli_support::signals::EndSignals;
 use raftsman_client::{NewTopic, Security};
 use raftsman_config::{ServerConfig, Warning};
 use raftsman_net::listener::ListeningSocket;
+use raftsman_types::shell_word;
 
 use layout::NodeLayout;
 pub use layout::{NodeLocation, bootstrap_servers, lay_out};
@@ -123,12 +124,6 @@ impl Arguments {
         ];
         flags.into_iter().flatten().collect()
     }
-}
-
-/// Quotes a word for a POSIX shell, if necessary.
-fn shell_word(word: &str) -> String {
-    let is_plain = word.chars().all(|c| c.is_alphanumeric() || "-_./:=,@+".contains(c));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
 /// Runs the cluster until Ctrl-C or SIGTERM. To be called on the main thread, outside of any runtime.

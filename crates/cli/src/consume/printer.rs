@@ -16,9 +16,9 @@ use raftsman_schemas::registry::wire::Part;
 
 use super::Arguments;
 use super::latest::Latest;
-use crate::progress::Progress;
 use crate::records::decoded::{Data, DecodedRecord, SCHEMA, titles};
 use crate::records::line;
+use crate::status_line::StatusLine;
 
 /// How many records are searched for another spelling of a missing field.
 const SPELLING_SAMPLE: usize = 100;
@@ -34,7 +34,7 @@ pub struct Printer<'a> {
     /// Set by the first record that names a schema. The error says why there is no registry.
     decoder: Option<Result<Decoder, String>>,
     is_terminal: bool,
-    progress: Progress,
+    progress: StatusLine,
     warned: BTreeSet<String>,
     scanned: usize,
     printed: usize,
@@ -56,7 +56,7 @@ impl<'a> Printer<'a> {
             decoder: None,
             is_terminal,
             // The program behind a pipe may use the terminal itself.
-            progress: Progress::new(!is_pipe()),
+            progress: StatusLine::on_stderr(!is_pipe()),
             warned: BTreeSet::new(),
             scanned: 0,
             printed: 0,

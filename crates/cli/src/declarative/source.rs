@@ -151,7 +151,7 @@ fn read_text(path: &Path) -> Result<String, Failure> {
     if read.map_err(Failure::system(format!("cannot read {name}")))? as u64 > MAX_FILE_BYTES {
         return Err(Failure::Usage(format!("{name} is larger than {} MiB; split it", MAX_FILE_BYTES >> 20)));
     }
-    decode(&bytes).ok_or_else(|| Failure::Usage(format!("{name} is not text; save it as UTF-8")))
+    decode(&bytes).ok_or_else(|| Failure::Usage(format!("{name} is not text in UTF-8; save it as UTF-8")))
 }
 
 fn reject(errors: Vec<Located>) -> Result<(), Failure> {

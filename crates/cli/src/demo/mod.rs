@@ -13,7 +13,6 @@ mod reader;
 mod recovery;
 mod report;
 mod scratch;
-mod screen;
 mod story;
 mod tamper;
 mod topic_state;
@@ -27,8 +26,9 @@ use raftsman_cli_support::signals::EndSignals;
 
 use crate::cluster::{Node, lay_out};
 use scratch::Scratch;
-use screen::Screen;
 use story::{DemoOptions, Story};
+
+use crate::status_line::say_over_status;
 use tamper::Tamper;
 
 const NODES: u8 = 3;
@@ -103,8 +103,7 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
     let layouts = lay_out(scratch.places(NODES).map_err(failed)?, 1, &overrides);
     let logs: Vec<PathBuf> = layouts.iter().map(|layout| layout.log_file()).collect();
     let nodes = layouts.into_iter().map(Node::new).collect();
-    let screen = Screen::new();
-    let mut story = Story::new(plan, nodes, screen);
+    let mut story = Story::new(plan, nodes);
     let played = tokio::select! {
         played = story.play() => Some(played),
         _ = end.received() => None,
@@ -113,21 +112,21 @@ async fn play(plan: DemoOptions) -> Result<Ending, String> {
     story.kill_all().await.map_err(|error| format!("the nodes cannot be killed: {error}"))?;
     match played.map(|played| check_logs(&logs).and(played)) {
         None => {
-            screen.say("Stopped before the end; nothing is left behind.");
+            say_over_status("Stopped before the end; nothing is left behind.");
             Ok(Ending::Interrupted)
         }
         Some(Ok(report)) if report.is_good() => {
-            screen.say(&report.text());
+            say_over_status(&report.text());
             Ok(Ending::Good)
         }
         Some(Ok(report)) => {
             let directory = scratch.keep().display();
-            screen.say(&format!("{}\nThe data and logs of the nodes are left in {directory}.", report.text()));
+            say_over_status(&format!("{}\nThe data and logs of the nodes are left in {directory}.", report.text()));
             Ok(Ending::Bad)
         }
         Some(Err(error)) => {
             // Moves below the progress line.
-            screen.say("");
+            say_over_status("");
             Err(format!("{error} [the data and logs of the nodes are left in {}]", scratch.keep().display()))
         }
     }

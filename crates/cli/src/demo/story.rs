@@ -11,10 +11,10 @@ use super::progress::SharedProgress;
 use super::reader::{follow, read_back};
 use super::recovery::{Gaps, Recovery};
 use super::report::{KillReport, Report};
-use super::screen::Screen;
 use super::tamper::{Tamper, alter};
 use super::topic_state::{PartitionState, affected_by, judge_settled, leading, states_of};
 use crate::cluster::{Node, NodeClients, bootstrap_servers, check_alive, wait_for, wait_until_ready};
+use crate::status_line::{StatusLine, say_over_status};
 
 /// The topic that everything goes through.
 const TOPIC: &str = "demo";
@@ -55,15 +55,23 @@ pub struct Story {
     plan: DemoOptions,
     nodes: Vec<Node>,
     topic: Arc<str>,
-    screen: Screen,
     progress: SharedProgress,
+}
+
+/// Runs until it is dropped.
+async fn show_progress(progress: SharedProgress) {
+    let mut line = StatusLine::on_stdout(Duration::from_secs(2));
+    loop {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        line.show(|| progress.lock().line(Instant::now()));
+    }
 }
 
 impl Story {
     /// A story on nodes that are not started yet.
-    pub fn new(plan: DemoOptions, nodes: Vec<Node>, screen: Screen) -> Story {
+    pub fn new(plan: DemoOptions, nodes: Vec<Node>) -> Story {
         let progress = SharedProgress::new(Instant::now());
-        Story { plan, nodes, topic: Arc::from(TOPIC), screen, progress }
+        Story { plan, nodes, topic: Arc::from(TOPIC), progress }
     }
 
     /// Plays it from the start of the nodes to the table.
@@ -77,7 +85,7 @@ impl Story {
         self.progress.lock().started = Instant::now();
         // Aborted when this function ends, however it does.
         let mut background = JoinSet::new();
-        let show = background.spawn(boxed(self.screen.show(self.progress.clone())));
+        let show = background.spawn(boxed(show_progress(self.progress.clone())));
         let reading = self.client("demo-consumer")?;
         let partitions = self.plan.partitions;
         background.spawn(boxed(follow(reading, self.topic.clone(), partitions, self.progress.clone())));
@@ -101,17 +109,18 @@ impl Story {
 
     async fn start_nodes(&mut self) -> Result<(), String> {
         if let Some(notice) = raftsman_types::version::unoptimized_notice() {
-            self.screen.say(notice);
+            say_over_status(notice);
         }
-        self.screen.say("Starting three nodes ...");
+        say_over_status("Starting three nodes ...");
         let started = Instant::now();
         for node in &mut self.nodes {
             node.start().map_err(|error| error.to_string())?;
         }
         let controller = wait_until_ready(&mut self.nodes, &Security::Plaintext, WAIT_TIMEOUT).await?;
         let seconds = started.elapsed().as_secs_f64();
-        self.screen
-            .say(&format!("Three nodes are up after {seconds:.1} s; node {controller} is the active controller."));
+        say_over_status(&format!(
+            "Three nodes are up after {seconds:.1} s; node {controller} is the active controller."
+        ));
         Ok(())
     }
 
@@ -125,7 +134,7 @@ impl Story {
         };
         let failed = |error: ClientError| format!("topic {TOPIC} cannot be created: {error}");
         client.create_topic(&topic, false).await.map_err(failed)?;
-        self.screen.say(&format!(
+        say_over_status(&format!(
             "Topic {TOPIC}: {partitions} partitions on {REPLICATION_FACTOR} replicas each, acknowledged when at least 2 \
              have a record.\nAn idempotent producer (acks=all) sends {rate} records a second, a consumer follows."
         ));
@@ -253,7 +262,7 @@ impl Story {
             return Err(format!("{outstanding} records got neither ack nor error in {} s", WAIT_TIMEOUT.as_secs()));
         }
         if let Some(failure) = self.progress.lock().first_failure.clone() {
-            self.screen.say(&format!("The producer failed to deliver records: {failure}"));
+            say_over_status(&format!("The producer failed to deliver records: {failure}"));
         }
         let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
@@ -274,7 +283,7 @@ impl Story {
 
     /// Reads everything back and judges it.
     async fn check(&self, kills: Vec<KillReport>) -> Result<Report, String> {
-        self.screen.say("Reading everything back ...\n");
+        say_over_status("Reading everything back ...\n");
         let client = self.client("demo-checker")?;
         let read = read_back(client, &self.topic, self.plan.partitions).await;
         let mut found = read.map_err(|error| format!("reading everything back: {error}"))?;
@@ -296,7 +305,7 @@ impl Story {
     }
 
     fn say_and_show(&self, text: &str, phase: &str) {
-        self.screen.say(text);
+        say_over_status(text);
         phase.clone_into(&mut self.progress.lock().phase);
     }
 

@@ -11,8 +11,6 @@ use raftsman_schemas::readable::timestamp_text;
 use raftsman_types::ErrorCode;
 use serde_json::{Value, json};
 
-use crate::clients::finding_lines;
-
 pub async fn history(client: &Client, group: &str, format: Format) -> Result<(), Failure> {
     let history = client.describe_group_history(group).await?;
     if history.response.events.is_empty() {
@@ -91,4 +89,8 @@ impl Causes {
             complain!("`raftsman groups history {}` shows the events.", printable(group));
         }
     }
+}
+
+pub fn finding_lines(finding: &Finding) -> [String; 3] {
+    [String::new(), printable(&finding.text), printable(&finding.advice)]
 }

@@ -7,6 +7,7 @@ mod reset;
 use std::process::ExitCode;
 use std::slice::from_ref;
 
+pub use self::history::finding_lines;
 use clap::{Args, Subcommand};
 use history::history;
 use raftsman_changes::groups::{check_deletion, check_inactive, find};

@@ -110,7 +110,7 @@ impl Step {
 }
 
 fn call(command: &str, arguments: impl IntoIterator<Item: AsRef<str>>) -> String {
-    let quoted = arguments.into_iter().map(|word| format!(" '{}'", word.as_ref().replace('\'', r"'\''")));
+    let quoted = arguments.into_iter().map(|word| format!(" {}", raftsman_types::shell_word(word.as_ref())));
     iter::once(command.to_owned()).chain(quoted).chain(["\n".to_owned()]).collect()
 }
 

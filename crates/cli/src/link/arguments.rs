@@ -3,9 +3,10 @@ use std::path::PathBuf;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use raftsman_cli_support::addressing::ClusterArguments;
-use raftsman_cli_support::kafka::{parse_datetime, servers};
+use raftsman_cli_support::kafka::servers;
 use raftsman_metadata::LinkAction;
 use raftsman_protocol::messages::alter_link::AlterLinkRequest;
+use raftsman_schemas::readable::parse_datetime;
 
 #[derive(Debug, Args)]
 #[command(after_help = "--bootstrap-server and --command-config always refer to the destination cluster.")]

@@ -11,7 +11,7 @@ use raftsman_client::link_status::{DescribedLink, DescribedMirror, is_checked};
 use raftsman_client::{Client, ClientError, GroupListing, OffsetAt};
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_metadata::{NamePattern, NoteKind};
-use raftsman_types::{ErrorCode, Offset, TopicPartition, listed};
+use raftsman_types::{ErrorCode, Offset, TopicPartition, listed, shell_word};
 
 const GROUPS_SHOWN: usize = 20;
 const REQUESTS_IN_FLIGHT: usize = 30;
@@ -80,11 +80,6 @@ fn warning(link: &str, group: &LocalGroup) -> String {
          `raftsman link exclude {link} --group {id}`.",
         group.id
     )
-}
-
-fn shell_word(text: &str) -> String {
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
-    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 /// The topics for which the link's last sync has seen the offsets of all the source's groups.

@@ -7,7 +7,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ClientProperties, Properties};
 use raftsman_cli_support::output::complain;
 use raftsman_client::{Redaction, TlsSettings};
-use raftsman_config::{JavaOptions, read_text};
+use raftsman_config::{JavaOptions, read_properties_text};
 use raftsman_metadata::SourceProperties;
 use raftsman_settings::syntax::{Placeholder, properties};
 
@@ -15,7 +15,7 @@ use raftsman_settings::syntax::{Placeholder, properties};
 /// resolved on this machine. Otherwise they are references that the brokers resolve.
 pub(super) fn source_properties(file: Option<&Path>) -> Result<(BTreeMap<String, String>, Redaction), Failure> {
     let Some(path) = file else { return Ok(Default::default()) };
-    let text = read_text(path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
+    let text = read_properties_text(path).map_err(Failure::system(format!("cannot read {}", path.display())))?;
     let (values, unnamed) = parse(&text).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
     let protocol = values.iter().rfind(|(key, _)| key == "security.protocol").map(|(_, it)| it.to_ascii_uppercase());
     // Shared files have settings for other protocols, whose references need not resolve.

@@ -33,20 +33,12 @@ pub fn cut_binary() -> String {
     format!("the input is binary, and has line breaks; {REMEDY}. If it is text, save it as UTF-8")
 }
 
-pub fn is_yaml(input: &Input, head: &[Vec<u8>]) -> bool {
-    let is_marked =
-        |first: &Vec<u8>| first == b"---" || first.starts_with(b"%YAML") || first.starts_with(b"apiVersion:");
-    head.len() > 1 && (input.has_extension(&["yaml", "yml"]) || is_marked(&head[0]))
-}
-
 /// Fails for the kinds of input whose lines are not meant as records.
 pub fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
     let lines = head.iter().filter(|line| !line.trim_ascii().is_empty()).take(HEAD_LINES);
     let lines = Vec::from_iter(lines.map(|line| String::from_utf8_lossy(line)));
     let Some(first) = lines.first().map(|line| line.trim()) else { return Ok(()) };
     let is_indented = |line: &str| line.starts_with([' ', '\t']);
-    let opens =
-        |pair: &[Cow<'_, str>]| matches!(pair[0].trim_end(), "{" | "[") && pair[1].trim_start().starts_with(['"', '{']);
     let second = lines.get(1).map(|line| &**line);
     let why = if input.has_extension(&["csv", "tsv"]) {
         return Err("add --csv to send each row as a JSON object, or --lines to send each line as it is".to_owned());
@@ -54,8 +46,6 @@ pub fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
         return Err(format!("this is a JSON array; {ARRAY_REMEDY}"));
     } else if is_record_line(first) {
         return Err("this is the output of `consume --json`; add --records to copy the records, or --lines".to_owned());
-    } else if !first.starts_with(['{', '[']) && lines.windows(2).any(opens) && ends_with_json(input, head) {
-        "the input has other text above indented JSON; remove that text, or"
     } else if first.starts_with(['{', '['])
         && first.ends_with(',')
         && !is_open_json(first.as_bytes())
@@ -68,13 +58,6 @@ pub fn check_head(input: &Input, head: &[Vec<u8>]) -> Result<(), String> {
         return Ok(());
     };
     Err(format!("{why} {REMEDY}"))
-}
-
-/// Whether the file is named `*.json`, or the last line of `head` still looks like indented JSON. A log that merely
-/// quotes indented JSON continues with other lines.
-fn ends_with_json(input: &Input, head: &[Vec<u8>]) -> bool {
-    let last = head.iter().rfind(|line| !line.trim_ascii().is_empty());
-    input.has_extension(&["json"]) || last.is_some_and(|line| matches!(line[0], b'}' | b']' | b' ' | b'\t'))
 }
 
 /// Whether the input is one XML document, as opposed to one document per line, or lines that start with a syslog

@@ -9,7 +9,7 @@ use raftsman_kafka_tools::console_producer::Lines;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::guess::{ARRAY_REMEDY, HEAD_LINES, REMEDY, check_head, cut_binary, is_binary, is_open_json, is_yaml};
+use super::guess::{ARRAY_REMEDY, HEAD_LINES, REMEDY, check_head, cut_binary, is_binary, is_open_json};
 use super::input::Input;
 use super::reader::Reader;
 use crate::records::line::is_record_line;
@@ -69,9 +69,7 @@ pub fn read(input: &Input, reader: &Reader, warn: &dyn Fn(String), emit: &mut Em
 
 /// Asked after each of the first lines, so that the result does not depend on how many have arrived.
 fn doubt_about(input: &Input, head: &[Vec<u8>]) -> Option<String> {
-    if is_yaml(input, head) {
-        Some(format!("the input looks like YAML; {REMEDY}"))
-    } else if input.is_named_file() {
+    if input.is_named_file() {
         None
     } else if head.len() > 1 && is_binary(head, true) {
         Some(cut_binary())
@@ -160,7 +158,7 @@ pub enum Rest {
 
 /// Numbered lines.
 pub struct Texts {
-    lines: Lines<Box<dyn BufRead>>,
+    lines: Lines<'static>,
     /// The lines that have been read, but not consumed.
     ahead: VecDeque<Vec<u8>>,
     /// The number of the line that was read last.

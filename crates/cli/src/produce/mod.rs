@@ -55,7 +55,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::client_arguments::ClientArguments;
 use crate::denial::explained;
 use crate::position::now_ms;
-use crate::progress::Progress;
+use crate::status_line::StatusLine;
 use crate::topics::lookup::find_partitions;
 
 /// The maximum number of copied records that are read ahead to determine which key hash the original topic uses.
@@ -189,7 +189,7 @@ async fn write(
         limits,
         schedule,
         placement: Placement::new(&arguments.placement, topic, partitions, client, has_partitioner_class),
-        progress: Progress::new(!is_typed),
+        progress: StatusLine::on_stderr(!is_typed),
         aborted: 0,
     };
     let mut sender = Sender::new(Producer::new(client.clone(), options), false);
@@ -228,7 +228,7 @@ struct Run<'a> {
     limits: Limits,
     schedule: Schedule,
     placement: Placement<'a>,
-    progress: Progress,
+    progress: StatusLine,
     /// The lines that were skipped because they are marked as aborted.
     aborted: usize,
 }

@@ -1,6 +1,6 @@
 //! The rows of a CSV file. The parser accepts any quotes, so each row is also compared with its text.
 
-use std::io::{self, BufRead, Read};
+use std::io::{self, Read};
 
 use csv::{ReaderBuilder, StringRecord};
 use raftsman_kafka_tools::console_producer::Lines;
@@ -90,7 +90,7 @@ pub fn named_delimiter(line: &str) -> Option<&[u8]> {
 
 /// The input as UTF-8, followed by [`END`]. The parser gets one line at a time, and so never reads beyond its row.
 struct Decoded {
-    lines: Lines<Box<dyn BufRead>>,
+    lines: Lines<'static>,
     delimiter: char,
     has_quotes: bool,
     /// Compiled on first use, because few files need it.

@@ -16,8 +16,8 @@ use raftsman_types::ErrorCode;
 use super::Arguments;
 use super::lines::compact;
 use super::schemas::Schemas;
-use crate::progress::Progress;
 use crate::records::decoded::Data;
+use crate::status_line::StatusLine;
 use crate::topics::lookup::{find_partitions, is_compacted};
 
 const MAX_KEYS: usize = 2_000_000;
@@ -124,7 +124,7 @@ impl<'a> StoredKeys<'a> {
         let ranges =
             LogRanges::ask(client, find_partitions(client, topic, placement.partition.as_slice()).await?).await?;
         ranges.check_complete()?;
-        let (mut keys, mut progress, mut total) = (BTreeMap::<_, Vec<Stored>>::new(), Progress::new(true), 0);
+        let (mut keys, mut progress, mut total) = (BTreeMap::<_, Vec<Stored>>::new(), StatusLine::on_stderr(true), 0);
         for ((at, start), end) in ranges.starts.into_iter().zip(ranges.ends.into_values()) {
             let mut cursor = Cursor::new(at, start, end);
             while !cursor.is_done(Direction::Forward) {

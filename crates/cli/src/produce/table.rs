@@ -64,14 +64,9 @@ impl Table {
         };
         let is_padded = rows.is_padded() || header.iter().skip(1).any(|name| name.starts_with(' '));
         let mut columns = columns(&header, reader)?;
-        let mut last = None;
         while let Some((line, row)) = rows.next()? {
             check_row(&row, &header).map_err(|why| format!("line {line}: {why}"))?;
             columns.iter_mut().for_each(|column| column.note(&row[column.index], line, reader));
-            last = Some((line, row));
-        }
-        if let Some((line, _)) = last.filter(|(_, row)| is_sum(row)) {
-            return Err(format!("line {line}: the last row looks like a sum of the others; remove it"));
         }
         columns.iter_mut().for_each(Column::recognize_phone_numbers);
         let mut warnings = Vec::from_iter(rows.warnings());
@@ -212,15 +207,6 @@ fn check_row(row: &StringRecord, header: &StringRecord) -> Result<(), String> {
         return Err("the header row is repeated; remove it, or name each file as an argument".to_owned());
     }
     Ok(())
-}
-
-/// Whether the row has a label such as `Total`, and otherwise only numbers and at least one empty cell.
-fn is_sum(row: &StringRecord) -> bool {
-    let mut cells = row.iter().map(str::trim).filter(|cell| !cell.is_empty());
-    let label = cells.next().unwrap_or_default().trim_end_matches(':').to_lowercase();
-    matches!(label.as_str(), "total" | "totals" | "grand total" | "sum")
-        && row.iter().any(|cell| cell.trim().is_empty())
-        && cells.all(|cell| !cell.contains(char::is_alphabetic))
 }
 
 #[derive(Debug, Default)]

@@ -113,7 +113,6 @@ fn ambiguous_files_get_a_message() {
         ("", "{\n 'a': 1", "it does not end"),
         ("", "{\n 'a': 1\n},\n{\n 'a': 2\n}", "text follows it in line 3"),
         ("", "{\n 'a': 1\n}\n// end", "line 4 follows indented JSON"),
-        ("", "// order\n{\n 'a': 1\n}", "other text above"),
         ("", "{a: 1,\n b: 2}", "looks like indented JSON"),
         ("", "<?xml version='1.0'?>\n<a/>", "XML"),
         ("", "<!-- order -->\n<a>\n  <b/>\n</a>", "XML"),
@@ -129,7 +128,6 @@ fn ambiguous_files_get_a_message() {
         ("--csv", "Orders,\nid,n\n1,2", "title"),
         ("--csv", "1,a\n2,b", "header row"),
         ("--csv", "a,b\nx,1\ny,#DIV/0!\nz,3", "line 3: the column \"b\" has numbers, but also \"#DIV/0!\""),
-        ("--csv", "a,b,c\nx,y,1\nTotal,,1", "line 3: the last row looks like a sum"),
         ("--csv", "a\tb\n\n1\t'big\n2\tx\n3\t5' disk", "line 3: a quote ends inside a cell"),
         ("--csv", "a,a\n1,2", "two columns"),
         ("--csv", "a,b\n1,2\nTotal: 1", "line 3: the row has 1 of 2 cells"),
@@ -168,15 +166,13 @@ fn bytes_that_are_not_utf8_are_kept_or_rejected() {
 #[test]
 fn standard_input_falls_back_to_lines_with_a_warning() {
     for (bytes, warning) in [
-        (&b"Settings:\n{\n  \"port\": 80\n}\nnext"[..], "other text above"),
-        (b"{\n  port: 80\n}\nnext", "not valid"),
+        (&b"{\n  port: 80\n}\nnext"[..], "not valid"),
         (b"{}\n{\"stack\":\"Error\n    at f\"}\nnext", "starts in line 2"),
         (b"{\n \"a\": 1,\n \"b\": 2", "does not end"),
         (b"{\n \"\xf6\": 1\n}", "UTF-8"),
         (b"<?xml version=\"1.0\"?>\n<a/>\n<b/>", "XML"),
         (b"K\xf6ln\x011\nOslo\x012", "binary"),
         (b"\0\0\0\0\x01\x02\n\0\0\0\0\x01\x04", "binary"),
-        (b"---\na: 1", "YAML"),
     ] {
         let (values, warnings) = values_and_warnings("", &[Input::loaded(bytes)]);
         assert_eq!(values, Vec::from_iter(bytes.split(|byte| *byte == b'\n')));
@@ -184,7 +180,6 @@ fn standard_input_falls_back_to_lines_with_a_warning() {
     }
     assert_eq!(values_and_warnings("", &[Input::loaded(b"{\n \"a\": 1\n}\nnext")]).0, ["{\"a\":1}", "next"]);
     assert!(read_all(&Reader::default(), &[Input::loaded(b"[\n 1\n]")]).unwrap_err().contains("--json-array"));
-    assert!(values_and_warnings("", &[file("a.yml", b"a: 1\nb: 2")]).1.contains("YAML"));
 }
 
 #[test]

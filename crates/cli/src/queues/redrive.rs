@@ -14,7 +14,7 @@ use raftsman_queues::{Queue, RedriveOptions, Selection, Tally};
 use serde_json::json;
 
 use super::lookup::{find, no_such_job, one_job, other_users};
-use crate::progress::Progress;
+use crate::status_line::StatusLine;
 
 /// How often the progress is printed without a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
@@ -81,7 +81,7 @@ pub async fn redrive(client: &Client, arguments: &Redrive, format: Format) -> Re
 }
 
 async fn run_to_end(run: &mut raftsman_queues::Redrive<'_>, signals: &EndSignals) -> Result<(), Failure> {
-    let mut progress = Progress::new(true);
+    let mut progress = StatusLine::on_stderr(true);
     let mut logged = Instant::now();
     while signals.exit_code().is_none() {
         let has_more = run.step().await;

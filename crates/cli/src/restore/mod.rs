@@ -26,12 +26,13 @@ use backup::Backup;
 use clap::Args;
 use raftsman_cli_support::addressing::ClusterArguments;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::{block_on, parse_datetime, read_values};
+use raftsman_cli_support::kafka::{block_on, read_values};
 use raftsman_cli_support::output::{complain, count, say};
 use raftsman_client::{Client, ConfigResource, DeleteAclsFilter, ResourceKind};
 use raftsman_config::resolve_placeholders;
 use raftsman_metadata::{AclFilter, ResourceType, StaticSettings};
 use raftsman_object_storage::{BucketConfig, InvalidBucket, ObjectBucket};
+use raftsman_schemas::readable::parse_datetime;
 use raftsman_settings::node;
 use raftsman_types::is_internal_topic;
 

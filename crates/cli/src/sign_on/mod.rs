@@ -11,8 +11,9 @@ use std::process::ExitCode;
 
 use clap::Args;
 use raftsman_cli_support::addressing::profiles::Profiles;
+use raftsman_cli_support::environment::variable;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::{Properties, block_on, read_values, variable};
+use raftsman_cli_support::kafka::{Properties, block_on, read_values};
 use raftsman_cli_support::output::say;
 use raftsman_cli_support::saved_credentials::{CREDENTIALS_FILE, CredentialsFile, ProviderOptions, SavedCredentials};
 

@@ -1,7 +1,5 @@
 //! Looks up topics and their partitions, and suggests a name for a mistyped one.
 
-use std::io::{IsTerminal, stderr};
-
 use raftsman_changes::{ChangeError, topics};
 use raftsman_cli_support::failure::Failure;
 use raftsman_client::{Client, ConfigResource, ResourceKind, TopicMetadata};
@@ -11,10 +9,7 @@ use raftsman_types::TopicPartition;
 
 /// Describes a topic, and never creates it.
 pub async fn find_topic(client: &Client, name: &str) -> Result<TopicMetadata, Failure> {
-    // A person has probably mistyped the name, whereas a script may run while another process creates the topic.
-    let is_mistyped = stderr().is_terminal()
-        && matches!(existing_topic(client, name).await, Ok(None))
-        && client.is_topic_absent(name).await;
+    let is_mistyped = matches!(existing_topic(client, name).await, Ok(None)) && client.is_topic_absent(name).await;
     if !is_mistyped {
         match topics::find(client, name).await {
             Err(ChangeError::NotFound(_)) => {}

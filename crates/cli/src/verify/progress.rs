@@ -38,6 +38,6 @@ impl Progress {
             // Records that are written meanwhile are read too, and compacted logs are read again.
             line += &format!(", {} of {}", size(read), size(bytes.max(read)));
         }
-        self.line.borrow_mut().show(&line, is_last);
+        self.line.borrow_mut().update(line, is_last);
     }
 }

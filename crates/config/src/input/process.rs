@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
-use raftsman_settings::syntax::encoding::decode;
+use raftsman_settings::syntax::encoding::{decode, decode_properties};
 
 /// Environment variables by name.
 pub type Variables = BTreeMap<String, String>;
@@ -32,7 +32,7 @@ pub fn is_container(variables: &Variables) -> bool {
     variables.get(CONTAINER).is_some_and(|engine| !engine.is_empty())
 }
 
-/// Reads a text file and detects its encoding.
+/// Reads a file in UTF-8, or in UTF-16 with a byte-order mark.
 ///
 /// # Errors
 /// The file cannot be read, or is not text.
@@ -47,7 +47,19 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 pub fn read_text_from(mut input: impl io::Read) -> io::Result<String> {
     let mut bytes = Vec::new();
     input.read_to_end(&mut bytes)?;
-    decode(&bytes).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not a text file; save it as UTF-8"))
+    decode(&bytes).ok_or_else(not_text)
+}
+
+/// Like [`read_text`], for a `.properties` file, which may also be in Latin-1.
+///
+/// # Errors
+/// As for [`read_text`].
+pub fn read_properties_text(path: &Path) -> io::Result<String> {
+    decode_properties(&fs::read(path)?).ok_or_else(not_text)
+}
+
+fn not_text() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, "it is not text in UTF-8; save it as UTF-8")
 }
 
 #[cfg(test)]

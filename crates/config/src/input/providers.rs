@@ -10,7 +10,7 @@ use raftsman_net::Redaction;
 use raftsman_settings::node;
 use raftsman_settings::syntax::{Placeholder, elements, properties};
 
-use super::process::{Variables, process_environment, read_text};
+use super::process::{Variables, process_environment, read_properties_text};
 
 const KEY: &str = node::CONFIG_PROVIDERS.name();
 const PACKAGE: &str = "org.apache.kafka.common.config.provider";
@@ -134,7 +134,7 @@ impl<'a> Providers<'a> {
                 return Err(format!("{KEY}.{provider}.{PATHS} does not allow {}", path.display()));
             }
         }
-        read_text(path).map_err(unreadable)
+        read_properties_text(path).map_err(unreadable)
     }
 }
 

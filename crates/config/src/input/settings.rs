@@ -5,13 +5,14 @@ use raftsman_settings::listener::{self, NodeKey};
 use raftsman_settings::syntax::encoding::is_invisible;
 use raftsman_settings::syntax::{Placeholder, elements, environment, properties};
 use raftsman_settings::{
-    ConfigKey, ConfigUpdate, Holds, List, MissingProtection, Setting, TopicConfig, Value, node, retention, topic,
+    ConfigKey, ConfigUpdate, Holds, List, MissingProtection, NodeSettings, Setting, TopicConfig, Value, node,
+    retention, topic,
 };
 
 use super::error::ConfigError;
 use super::jaas_file::JaasFile;
 use super::java_options::JavaOptions;
-use super::process::{Variables, read_text};
+use super::process::{Variables, read_properties_text};
 use super::providers::{Providers, is_provider_key};
 use super::source::{Source, Warning};
 
@@ -77,7 +78,8 @@ impl Settings {
 
     fn read_file(&mut self, path: &Path) -> Result<(), ConfigError> {
         let shown = path.display().to_string();
-        let text = read_text(path).map_err(|error| ConfigError::Unreadable { path: shown.clone(), error })?;
+        let text =
+            read_properties_text(path).map_err(|error| ConfigError::Unreadable { path: shown.clone(), error })?;
         for read in properties::properties(&text) {
             let property = read.map_err(|error| ConfigError::Syntax { path: shown.clone(), error })?;
             let key = property.key.trim_matches(is_invisible).to_owned();
@@ -334,6 +336,18 @@ impl Settings {
         };
         let unresolved = |key: &str| self.unresolved.get(key).filter(|_| !is_needed(key));
         known.map(|(key, (value, _))| (key.clone(), unresolved(key).unwrap_or(value).clone())).collect()
+    }
+}
+
+impl NodeSettings for Settings {
+    type Error = ConfigError;
+
+    fn get<T: Value>(&self, setting: Setting<T>) -> Option<T> {
+        Settings::get(self, setting)
+    }
+
+    fn number<T, N: Holds<T>>(&self, setting: Setting<T>) -> Result<N, ConfigError> {
+        Settings::number(self, setting)
     }
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_changes::topics::is_internal;
 use raftsman_client::group_lag::Stall;
 use raftsman_env::sync::Mutex;
@@ -48,7 +48,7 @@ pub(super) struct History {
 
 impl History {
     /// Creates a history that the broker offers to other consoles.
-    pub fn offered_by(broker: &BrokerState) -> Arc<History> {
+    pub fn offered_by(broker: &BrokerView) -> Arc<History> {
         let max_offsets = broker.config.memory.limit.unwrap_or(usize::MAX) / MEMORY_PER_OFFSET;
         let history = Arc::new(History { max_offsets, ..History::default() });
         let offered = Arc::clone(&history);

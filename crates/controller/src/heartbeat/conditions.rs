@@ -16,6 +16,11 @@ use crate::decide::{BrokerReference, Fitness};
 const GATHERING_TIME: Duration = Duration::from_millis(200);
 /// Replaces `GATHERING_TIME` while other links are down, but not reported as broken yet.
 const MAX_GATHERING_TIME: Duration = Duration::from_secs(1);
+// The controller has to look at the reports at least once while it gathers them.
+const _: () = assert!(
+    super::HEARTBEAT_INTERVAL.as_millis() < GATHERING_TIME.as_millis()
+        && GATHERING_TIME.as_millis() < MAX_GATHERING_TIME.as_millis()
+);
 
 #[derive(Debug, Default)]
 pub struct Conditions {

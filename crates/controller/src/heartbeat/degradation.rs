@@ -33,6 +33,10 @@ const PEER_VALUE_LIFETIME: Duration = Duration::from_secs(3);
 /// A broker's count of consecutive slow rounds is reset after this long without measurements. Shorter gaps, such as a
 /// few rounds without a flush, do not reset it.
 const MAX_STREAK_GAP: Duration = Duration::from_secs(30);
+// A value outlasts its round, and a streak outlasts its values.
+const _: () = assert!(
+    ROUND.as_millis() < PEER_VALUE_LIFETIME.as_millis() && PEER_VALUE_LIFETIME.as_millis() < MAX_STREAK_GAP.as_millis()
+);
 const MAX_SAMPLES: usize = 64;
 /// A broker that is fenced this often within `MAX_STREAK_GAP` is flapping.
 const FLAPS: usize = 3;
@@ -49,6 +53,8 @@ const MAX_FAULT_QUIET_PERIOD_MS: u32 = 30_000;
 const RELAPSE_WINDOW: Duration = Duration::from_secs(3600);
 /// A relapse is prompt if a broker is unreachable again within this time, which covers the return of its leaderships.
 const PROMPT_RELAPSE_WINDOW: Duration = Duration::from_secs(20);
+// A prompt relapse is also a relapse.
+const _: () = assert!(PROMPT_RELAPSE_WINDOW.as_millis() < RELAPSE_WINDOW.as_millis());
 /// This many prompt relapses in a row lift `MAX_FAULT_QUIET_PERIOD_MS`. They indicate a fault that shows only under
 /// load, such as a link that drops large packets.
 const HIDDEN_FAULT_RELAPSES: u32 = 3;

@@ -2,7 +2,7 @@ use raftsman_protocol::messages::init_producer_id::{InitProducerIdRequest, InitP
 use raftsman_types::{ErrorCode, ProducerEpoch, ProducerId, WallTime};
 
 use super::decision::{Decided, Decision, UnusedIds};
-use super::{Reply, Status, Transaction, TransactionsConfig};
+use super::{Reply, Status, Transaction, TransactionCoordinatorConfig};
 use crate::runtime::TransactionalProducer;
 
 /// Handles InitProducerId: gives the client a new producer epoch, which fences all earlier producers of the
@@ -11,7 +11,7 @@ use crate::runtime::TransactionalProducer;
 /// A client that sends its current producer id and epoch (KIP-360) gets PRODUCER_FENCED if another client has
 /// initialized the transactional id in the meantime.
 pub(super) fn decide_init_producer_id(
-    config: &TransactionsConfig,
+    config: &TransactionCoordinatorConfig,
     stored: Option<&Transaction>,
     request: &InitProducerIdRequest,
     unused: &mut UnusedIds,
@@ -40,7 +40,7 @@ pub(super) fn decide_init_producer_id(
     }
 }
 
-fn check(config: &TransactionsConfig, request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
+fn check(config: &TransactionCoordinatorConfig, request: &InitProducerIdRequest) -> Result<(), ErrorCode> {
     // Reject two-phase commit (KIP-939) with the error that Kafka returns when the feature is disabled.
     if request.enable2_pc {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);

@@ -42,7 +42,7 @@ use crate::runtime::{
     self, Budget, Deadlines, Demand, ExpirySchedule, Input, Machine, Origin, RequestId, may_write_tags,
 };
 use activity::Activity;
-pub use config::TransactionsConfig;
+pub use config::TransactionCoordinatorConfig;
 use connections::NewestConnections;
 use decision::UnusedIds;
 use producer_clients::ProducerClients;
@@ -83,7 +83,7 @@ pub enum Timer {
 impl Machine for Transactions {
     const TOPIC: &'static str = "__transaction_state";
 
-    type Config = TransactionsConfig;
+    type Config = TransactionCoordinatorConfig;
     type Record = Record;
     type State = State;
     type Request = Request;

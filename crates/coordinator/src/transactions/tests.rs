@@ -10,7 +10,7 @@ use super::add_partitions::decide_add_partitions;
 use super::decision::{Decided, Decision, UnusedIds};
 use super::end_transaction::decide_end_transaction;
 use super::init_producer_id::decide_init_producer_id;
-use super::{AddPartitions, Reply, Status, Transaction, TransactionsConfig};
+use super::{AddPartitions, Reply, Status, Transaction, TransactionCoordinatorConfig};
 use crate::runtime::TransactionEnd::{Aborted, Committed};
 use crate::runtime::TransactionalProducer;
 
@@ -63,7 +63,13 @@ fn init(stored: &Transaction, sender: TransactionalProducer) -> Decided {
         producer_epoch: sender.epoch.0,
         ..InitProducerIdRequest::default()
     };
-    decide_init_producer_id(&TransactionsConfig::default(), Some(stored), &request, &mut UnusedIds::default(), NOW)
+    decide_init_producer_id(
+        &TransactionCoordinatorConfig::default(),
+        Some(stored),
+        &request,
+        &mut UnusedIds::default(),
+        NOW,
+    )
 }
 
 fn add(stored: &Transaction, sender: TransactionalProducer, topic: &'static str, verify_only: bool) -> Decided {

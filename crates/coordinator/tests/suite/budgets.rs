@@ -4,7 +4,7 @@
 use raftsman_coordinator::groups::CoordinatorConfig;
 use raftsman_coordinator::runtime::{Budget, Machine, TransactionEnd};
 use raftsman_coordinator::share_state::{self, Action, Key, ShareState};
-use raftsman_coordinator::transactions::{Call, CallResult, Transactions, TransactionsConfig};
+use raftsman_coordinator::transactions::{Call, CallResult, TransactionCoordinatorConfig, Transactions};
 use raftsman_metadata::{ConfigResource, MetadataImage};
 use raftsman_types::{ErrorCode, ProducerId, Uuid};
 
@@ -175,7 +175,10 @@ fn only_new_transactional_ids_are_rejected_until_others_expire() {
         admitted
     };
     for suffix in [String::new(), "x".repeat(4_000)] {
-        let mut bench = limited(TransactionsConfig { id_expiration_ms: 1_000, ..TransactionsConfig::default() });
+        let mut bench = limited(TransactionCoordinatorConfig {
+            id_expiration_ms: 1_000,
+            ..TransactionCoordinatorConfig::default()
+        });
         let percent = allocated_percent(&mut bench, |bench| {
             let error = flood(&format!("init t{{}}{suffix}"), |line| send(bench, line));
             assert_eq!(error, ErrorCode::ThrottlingQuotaExceeded);
@@ -223,7 +226,8 @@ fn check_dynamic_retention<M: Machine>(mut bench: BenchOf<M>, setting: &str, min
 
 #[test]
 fn a_dynamic_expiration_frees_transactional_ids_immediately_but_never_early() {
-    let mut bench = limited::<Transactions>(TransactionsConfig { id_expiration_ms: 60_000, ..Default::default() });
+    let mut bench =
+        limited::<Transactions>(TransactionCoordinatorConfig { id_expiration_ms: 60_000, ..Default::default() });
     bench.ask(4, "c", &transactions::request(&Line::parse("init t")).expect("a request"));
     bench.respond_to_call(CallResult::ProducerId("t".into(), Ok(ProducerId(7))));
     check_dynamic_retention(bench, "transactional.id.expiration.ms", 60_000);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use raftsman_coordinator::groups::{CoordinatorConfig, Groups, Record as GroupRecord};
 use raftsman_coordinator::runtime::{Machine, Record};
-use raftsman_coordinator::transactions::{Status, Transactions, TransactionsConfig};
+use raftsman_coordinator::transactions::{Status, TransactionCoordinatorConfig, Transactions};
 use raftsman_metadata::features::{RAFTSMAN_METADATA_VERSION, TRANSACTION_VERSION};
 use raftsman_metadata::{KafkaOrigin, MetadataImage};
 
@@ -51,7 +51,7 @@ fn transactions_have_no_tags_where_kafka_could_not_read_them() {
     let mut upgraded = taken_from(KAFKA_3_4);
     upgraded.features.insert(TRANSACTION_VERSION.into(), 2);
     for (image, newest) in [(taken_from(KAFKA_3_4), 0), (taken_from(KAFKA_3_5), 1), (upgraded, 1)] {
-        let mut bench = BenchOf::<Transactions>::new(TransactionsConfig::default());
+        let mut bench = BenchOf::<Transactions>::new(TransactionCoordinatorConfig::default());
         bench.change_topics(image);
         // The client aborts its first transaction with InitProducerId, commits the second with an epoch bump, and
         // leaves the third open.

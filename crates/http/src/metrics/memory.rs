@@ -14,13 +14,13 @@ use crate::memory::{PROXY_REQUESTS, RESPONSES};
 pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<NetworkMetrics>]) {
     let (sizes, responses) = (&broker.config.memory, &broker.responses);
     let (recent_batches, pending_appends) = broker.replicas.measure_memory();
-    let (requests, _) = broker.config.budgets.buffer_limits(&broker.config);
+    let (requests, _) = broker.services.budgets.buffer_limits(&broker.config);
     let last_fetches = &broker.fetch_sessions.last_fetches;
     let mut budgets = vec![
         ("requests", requests, networks.iter().map(|network| network.request_bytes()).sum()),
         ("responses", responses.limit(), responses.used()),
         ("receive_buffers", sizes.receive_buffers, networks.iter().map(|network| network.receive_buffer_bytes()).sum()),
-        ("pinned_pages", sizes.pinned_pages, broker.config.zero_copy.pinned_bytes()),
+        ("pinned_pages", sizes.pinned_pages, broker.services.zero_copy.pinned_bytes()),
         ("recent_batches", sizes.recent_batches, recent_batches),
         ("pending_appends", sizes.pending_appends, pending_appends),
         ("replication", sizes.replication, broker.replicas.extra_credit_bytes()),
@@ -29,7 +29,7 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
         ("proxy_requests", sizes.proxy_requests, PROXY_REQUESTS.used()),
     ];
     budgets.extend(broker.replicas.measure_bucket().map(|it| ("remote_cache", sizes.remote_cache, it.cache_bytes)));
-    let client_state = broker.config.budgets.status();
+    let client_state = broker.services.budgets.status();
     budgets.extend(client_state.iter().map(|it| (it.name, it.limit, it.used)));
     if let Some(limit) = sizes.limit {
         page.value(&MEMORY_LIMIT, limit);
@@ -47,10 +47,10 @@ pub(super) fn write(page: &mut Page, broker: &BrokerState, networks: &[Arc<Netwo
     for budget in &client_state {
         page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text(budget.name)], budget.rejections);
     }
-    page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text("partitions")], broker.config.budgets.partition_rejections());
-    page.value(&PRODUCER_IDS_BORROWED, broker.config.budgets.producers.borrowed_bytes());
-    page.value(&PRODUCER_IDS_EVICTED, broker.config.budgets.producers.evicted.get());
-    page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.config.budgets.producers.evicted_early.get());
+    page.sample(&MEMORY_BUDGET_REJECTIONS, [Label::Text("partitions")], broker.services.budgets.partition_rejections());
+    page.value(&PRODUCER_IDS_BORROWED, broker.services.budgets.producers.borrowed_bytes());
+    page.value(&PRODUCER_IDS_EVICTED, broker.services.budgets.producers.evicted.get());
+    page.value(&ESTABLISHED_PRODUCERS_EVICTED, broker.services.budgets.producers.evicted_early.get());
     page.value(&FETCH_MEMORY_WAITS, responses.waits.get());
     page.value(&FETCH_ZERO_COPY_BYTES, responses.zero_copy_bytes.get());
     page.value(&STALLED_CONNECTIONS, responses.stalled_connections.get());

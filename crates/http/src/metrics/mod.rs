@@ -119,7 +119,7 @@ pub(crate) async fn text(
             lag::write_replication(&mut page, followers.as_ref());
             clients::write(&mut page, &broker.client_metrics);
             deletion::write(&mut page, &broker.deletion.status.findings());
-            backup::write(&mut page, broker.config.remote.as_ref(), &last_backup_ms);
+            backup::write(&mut page, broker.services.remote.as_ref(), &last_backup_ms);
             integrity::write(&mut page, &broker.replicas);
             links::write(&mut page, &broker.links.local());
             memory::write(&mut page, &broker, &networks);

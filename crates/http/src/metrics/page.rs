@@ -8,8 +8,7 @@ use super::table::{Kind, Metric};
 
 /// Text in Prometheus' format 0.0.4.
 ///
-/// There is no library for it, because the code is short and the libraries depend on an older
-/// `parking_lot`.
+/// `prometheus-client` writes only OpenMetrics, whose rules for names differ.
 #[derive(Default)]
 pub(super) struct Page {
     text: String,

@@ -10,7 +10,7 @@ pub(super) fn write(page: &mut Page, broker: Option<&BrokerState>, controller: O
         let (image, config) = (broker.metadata.load(), &broker.config);
         (
             image.partition_bytes(config.node_id),
-            image.partition_budget(config.node_id, config.budgets.node_limits(config)),
+            image.partition_budget(config.node_id, broker.services.budgets.node_limits(config)),
         )
     });
     let Some((used, budget)) = of_broker.or(controller.map(|it| (it.partition_bytes, it.partition_budget))) else {

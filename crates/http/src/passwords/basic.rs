@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::Instant;
@@ -79,7 +79,7 @@ fn name_and_password(headers: &HeaderMap) -> Option<(String, String)> {
 }
 
 impl ApiAuthenticator {
-    pub fn new(broker: &BrokerState) -> ApiAuthenticator {
+    pub fn new(broker: &BrokerView) -> ApiAuthenticator {
         let (passwords, metadata) = (Passwords::new(broker), broker.metadata.clone());
         ApiAuthenticator {
             passwords,

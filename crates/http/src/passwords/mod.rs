@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_env::sync::Mutex;
 use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::MetadataImage;
@@ -62,11 +62,11 @@ pub struct Passwords {
 }
 
 impl Passwords {
-    pub fn new(broker: &BrokerState) -> Passwords {
+    pub fn new(broker: &BrokerView) -> Passwords {
         let with_users = broker.config.listeners.iter().filter_map(|listener| listener.security.sasl.clone());
         let listeners: Vec<_> = with_users.filter(|it| it.takes_passwords()).collect();
         let mut images = broker.metadata.subscribe();
-        let status = broker.broker_status.clone();
+        let status = broker.status.clone();
         let is_current = async move { images.wait_for(|image| status.is_registered_in(image)).await.is_ok() };
         let knows_users = listeners.iter().any(|it| it.has_scram()).then(|| is_current.boxed().shared());
         Passwords { listeners, attempts: Mutex::default(), knows_users }

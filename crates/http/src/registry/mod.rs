@@ -12,7 +12,7 @@ use axum::http::header::{self, HeaderMap, HeaderValue};
 use axum::response::IntoResponse;
 use bytes::Bytes;
 use futures::StreamExt;
-use raftsman_broker::api::BrokerState;
+use raftsman_broker::BrokerView;
 use raftsman_broker::cluster::MetadataCache;
 use raftsman_broker::schemas::{RestRequest, SchemaService};
 use raftsman_env::time::timeout;
@@ -40,7 +40,7 @@ pub(crate) struct RegistryEndpoint {
 }
 
 impl RegistryEndpoint {
-    pub fn new(broker: &BrokerState, needs_authentication: bool) -> RegistryEndpoint {
+    pub fn new(broker: &BrokerView, needs_authentication: bool) -> RegistryEndpoint {
         broker.schemas.follow();
         RegistryEndpoint {
             service: broker.schemas.clone(),

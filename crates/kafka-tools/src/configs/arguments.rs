@@ -4,7 +4,7 @@ use clap::Args;
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::ConnectionArguments;
 use raftsman_client::ConfigChange;
-use raftsman_config::read_text;
+use raftsman_config::read_properties_text;
 use raftsman_settings::syntax::properties;
 use raftsman_types::ScramMechanism;
 
@@ -186,7 +186,7 @@ impl ConfigsArguments {
             (Some(text), None) => parse_settings(text)?,
             (None, Some(path)) => {
                 let shown = path.display();
-                let text = read_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
+                let text = read_properties_text(path).map_err(Failure::system(format!("cannot read {shown}")))?;
                 let read = properties::parse(&text).map_err(|error| Failure::Usage(format!("{shown}: {error}")))?;
                 read.into_iter().map(|property| (property.key, property.value)).collect()
             }

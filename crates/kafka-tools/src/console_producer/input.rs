@@ -1,8 +1,8 @@
 //! Lines of standard input, in the encodings and with the line ends that editors save.
 
-use std::io::{self, BufRead, Chain, Cursor, IsTerminal, Read, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Write};
 
-use raftsman_settings::syntax::encoding::Encoding;
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use tokio::sync::mpsc;
 
 /// Lines read ahead of the producer.
@@ -46,27 +46,25 @@ fn read_lines(input: &mut impl BufRead, prompt: impl Fn(), mut take: impl FnMut(
 }
 
 /// Lines without their ends. UTF-16 becomes UTF-8, and other bytes stay as they are.
-pub struct Lines<R> {
-    input: Chain<Cursor<Vec<u8>>, R>,
-    encoding: Encoding,
+pub struct Lines<'a> {
+    input: Box<dyn BufRead + 'a>,
     number: usize,
     after_return: bool,
     /// A terminal reports its end only once.
     has_ended: bool,
 }
 
-impl<R: BufRead> Lines<R> {
-    /// Looks for a byte-order mark and takes it out. The mark can arrive in pieces.
-    pub fn new(mut input: R) -> io::Result<Lines<R>> {
-        let mut start = Vec::new();
-        let mut has_ended = false;
-        while !has_ended && matches!(start[..], [] | [0xef | 0xfe | 0xff] | [0xef, 0xbb]) {
-            has_ended = input.by_ref().take(1).read_to_end(&mut start)? == 0;
-        }
-        let (encoding, length) = Encoding::by_mark(&start).unwrap_or((Encoding::Utf8, 0));
-        has_ended &= start.is_empty();
-        let input = Cursor::new(start.split_off(length)).chain(input);
-        Ok(Lines { input, encoding, number: 0, after_return: false, has_ended })
+impl<'a> Lines<'a> {
+    pub fn new(mut input: impl BufRead + 'a) -> io::Result<Lines<'a>> {
+        let first = input.fill_buf()?.first().copied();
+        // The decoder waits for three bytes, which would hold back a typed line of one letter.
+        let input: Box<dyn BufRead> = match first {
+            Some(0x80..) => Box::new(BufReader::new(
+                DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input),
+            )),
+            _ => Box::new(input),
+        };
+        Ok(Lines { input, number: 0, after_return: false, has_ended: first.is_none() })
     }
 
     /// The number of the line that was read last.
@@ -76,11 +74,10 @@ impl<R: BufRead> Lines<R> {
 
     /// The text through the next `\n` or `\r`. The `\n` of `\r\n` is left for the next call, because it may not be there yet.
     pub fn next_with_end(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let line = match self.encoding {
-            _ if self.has_ended => return Ok(None),
-            Encoding::Utf8 => read_line(&mut self.input)?,
-            Encoding::Utf16(unit) => read_utf16_line(&mut self.input, unit)?,
-        };
+        if self.has_ended {
+            return Ok(None);
+        }
+        let line = read_line(&mut self.input)?;
         self.has_ended = !matches!(line.last(), Some(b'\n' | b'\r'));
         self.number += usize::from(!(self.after_return && line == b"\n"));
         self.after_return = line.ends_with(b"\r");
@@ -88,7 +85,7 @@ impl<R: BufRead> Lines<R> {
     }
 }
 
-impl<R: BufRead> Iterator for Lines<R> {
+impl Iterator for Lines<'_> {
     type Item = io::Result<Vec<u8>>;
 
     fn next(&mut self) -> Option<io::Result<Vec<u8>>> {
@@ -116,20 +113,6 @@ fn read_line(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
             return Ok(line);
         }
     }
-}
-
-/// A line of UTF-16, as UTF-8.
-fn read_utf16_line(input: &mut impl BufRead, unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
-    let mut units = Vec::new();
-    let mut pair = [0; 2];
-    while !matches!(units.last(), Some(0x0a | 0x0d)) {
-        match input.read_exact(&mut pair) {
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => break,
-            read => read?,
-        }
-        units.push(unit(pair));
-    }
-    Ok(String::from_utf16_lossy(&units).into_bytes())
 }
 
 #[cfg(test)]

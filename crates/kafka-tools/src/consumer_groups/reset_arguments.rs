@@ -3,8 +3,8 @@ use std::time::SystemTime;
 
 use clap::Args;
 use raftsman_cli_support::failure::Failure;
-use raftsman_cli_support::kafka::parse_datetime;
 use raftsman_client::OffsetAt;
+use raftsman_schemas::readable::parse_datetime;
 use raftsman_settings::syntax::parse_duration;
 use raftsman_types::WallTime;
 

@@ -5,9 +5,11 @@
 
 use std::path::Path;
 
+use raftsman_types::shell_word;
+
 use super::meta_properties::parse;
 use super::{DirectoryError, LogDirectory, MetaProperties};
-use crate::error::{StorageError, quoted};
+use crate::error::StorageError;
 use crate::fs::FileSystem;
 use crate::journal::Journal;
 use crate::meta_file::{self, with_mark};
@@ -51,9 +53,9 @@ impl MetaProperties {
     /// An I/O error.
     pub fn command_to_restore(&self, fs: &dyn FileSystem, directory: &Path) -> Result<String, DirectoryError> {
         let text = with_mark(&self.to_text(), Journal::exists_in(fs, directory)?);
-        let lines: Vec<String> = text.lines().map(quoted).collect();
+        let lines: Vec<_> = text.lines().map(shell_word).collect();
         let path = directory.join(meta_file::NAME);
-        Ok(format!("printf '%s\\n' {} > {}", lines.join(" "), quoted(&path.to_string_lossy())))
+        Ok(format!("printf '%s\\n' {} > {}", lines.join(" "), shell_word(&path.to_string_lossy())))
     }
 
     /// Returns whether these properties look like a corrupt version of `original`.

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use raftsman_types::{Offset, TopicIdPartition};
+use raftsman_types::{Offset, TopicIdPartition, shell_word};
 
 use super::format::{
     BLOCK_BYTES, Entry, FILLER, count_ignored_frames, decode_file, has_lost_frames, is_torn, length_of,
@@ -14,7 +14,7 @@ use super::format::{
 use super::generation::Generation;
 use super::head::{Head, JournalFiles};
 use crate::atomic_file::write_renamed;
-use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, quoted, unreadable};
+use crate::error::{IoContext, LogError, StorageError, is_media_error, is_unreadable, unreadable};
 use crate::fs::{File, FileSystem, OpenMode, read_full_at};
 use crate::log::segments_among;
 use crate::meta_file::read_journal_mark;
@@ -280,7 +280,7 @@ fn log_ignored_frames(path: &Path, position: usize, count: usize) {
 
 /// Returns the error for a corrupt frame. Its remedy keeps the frames before that one.
 fn corrupt(path: &Path, position: usize) -> LogError {
-    let file = quoted(&path.to_string_lossy());
+    let file = shell_word(&path.to_string_lossy()).into_owned();
     let reason = format!(
         "it is corrupt at byte {position}, and has the last records that were flushed here. Replicas copy those records \
          from other brokers; a partition without another replica loses them. To continue, run \

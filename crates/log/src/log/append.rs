@@ -33,8 +33,8 @@ pub struct AppendInfo {
 /// Batches ready to be written, with their parsed headers.
 struct CheckedBatches {
     bytes: Bytes,
-    headers: SmallVec<[BatchHeader; 1]>,
-    controls: SmallVec<[Option<ControlRecord>; 1]>,
+    headers: SmallVec<BatchHeader, 1>,
+    controls: SmallVec<Option<ControlRecord>, 1>,
     /// Whether this is a follower's append. If so, the data need not stay in the page cache.
     is_replicated: bool,
     /// Batches below this offset may have been written long ago.

@@ -6,7 +6,7 @@ use super::compaction_progress::read_progress;
 use super::partition_files::{
     base_offset_of, corruption_mark_path, has_snapshot, read_snapshot, segments_among, snapshots_among,
 };
-use super::start_marker::markers_among;
+use super::start_marker_name::markers_among;
 use crate::epoch_cache::EpochCache;
 use crate::error::{IoContext, StorageError};
 use crate::flush_marker::marked_offset;

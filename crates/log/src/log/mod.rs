@@ -35,6 +35,7 @@ mod segment_scan;
 mod sequence_restart;
 mod side_files;
 mod start_marker;
+mod start_marker_name;
 mod stored_batches;
 mod summaries;
 mod swap_recovery;

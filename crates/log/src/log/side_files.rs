@@ -12,7 +12,7 @@ use raftsman_types::{Offset, TopicId};
 use super::partition_files::{
     CAP_NAME, Caps, PROGRESS_NAME, SNAPSHOT_SUFFIX, TOPIC_ID_NAME, base_offset_of, format_topic_id, snapshot_path,
 };
-use super::start_marker::{StartMarker, markers_among};
+use super::start_marker_name::{StartMarker, markers_among};
 use super::swap_recovery::is_unfinished;
 use crate::atomic_file::{move_marker, remove_if_exists, write_atomically, write_renamed};
 use crate::checkpoint::format_checkpoint;

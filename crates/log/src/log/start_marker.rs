@@ -6,44 +6,16 @@
 //! Kafka and releases up to 0.3.0 do not update the file. They do move the first entry of `leader-epoch-checkpoint` to
 //! the log start offset, so that entry also proves a deletion.
 
-use std::path::PathBuf;
-
 use raftsman_types::{Offset, TopicId, WallTime};
 
 use super::Log;
-use super::partition_files::{START_PREFIX, base_offset_of, read_snapshot};
+use super::partition_files::read_snapshot;
 use super::side_files::{Change, SideFiles};
+use super::start_marker_name::StartMarker;
 use crate::error::{LogError, StorageError};
 use crate::fs::DirectoryEntry;
 use crate::storage::LogStorage;
 use crate::verdict::{Evidence, MarkedStart};
-
-const GAPS_SUFFIX: &str = "-gaps";
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct StartMarker {
-    pub(super) start: MarkedStart,
-    /// Reveals the marker of an earlier topic of the same name. Zero if the log's topic ID was unknown.
-    topic_id: TopicId,
-}
-
-impl StartMarker {
-    pub(super) fn parse(name: &str) -> Option<StartMarker> {
-        let (offsets, topic_id) = name.strip_prefix(START_PREFIX)?.split_once('_')?;
-        let topic_id = TopicId(topic_id.parse().ok()?);
-        let (segment, offset) = offsets.split_once('-')?;
-        let has_gaps = offset.ends_with(GAPS_SUFFIX);
-        let offset = base_offset_of(offset, if has_gaps { GAPS_SUFFIX } else { "" })?;
-        let segment = base_offset_of(segment, "").filter(|base| *base <= offset)?;
-        Some(StartMarker { start: MarkedStart { offset, segment, has_gaps }, topic_id })
-    }
-
-    pub(super) fn path(self, storage: &LogStorage) -> PathBuf {
-        let MarkedStart { offset, segment, has_gaps } = self.start;
-        let suffix = if has_gaps { GAPS_SUFFIX } else { "" };
-        storage.directory.join(format!("{START_PREFIX}{segment:020}-{offset:020}{suffix}_{}", self.topic_id))
-    }
-}
 
 /// Rebuilds a missing `partition.metadata` from the start marker, unless there is none or several topics have one.
 pub(crate) fn restore_topic_id(storage: &LogStorage) -> Result<Option<TopicId>, StorageError> {
@@ -55,14 +27,6 @@ pub(crate) fn restore_topic_id(storage: &LogStorage) -> Result<Option<TopicId>, 
     SideFiles::default().write_topic_id(storage, id)?;
     tracing::warn!(log = %storage.directory.display(), "rebuilt the missing partition.metadata");
     Ok(Some(id))
-}
-
-/// Returns the topic's markers in ascending order.
-pub(super) fn markers_among(entries: &[DirectoryEntry], topic_id: TopicId) -> Vec<StartMarker> {
-    let mut markers: Vec<_> = entries.iter().filter_map(|entry| StartMarker::parse(&entry.name)).collect();
-    markers.retain(|it| it.topic_id == topic_id || [it.topic_id, topic_id].contains(&TopicId::ZERO));
-    markers.sort_unstable();
-    markers
 }
 
 impl Log {

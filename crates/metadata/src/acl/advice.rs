@@ -1,5 +1,7 @@
 //! Tells a user who was denied how an administrator grants the permission.
 
+use raftsman_types::shell_word;
+
 use super::{Operation, Resource};
 
 /// The lines of the advice. Their commands can be pasted into a shell.
@@ -21,10 +23,4 @@ pub fn grant_advice(principal: &str, needs: &[(Operation, Resource<'_>)]) -> Vec
         format!("  raftsman acls create {} --operation {operations} {flag}{name}", shell_word(principal))
     });
     [summary].into_iter().chain(commands).collect()
-}
-
-/// Quotes a name for a POSIX shell.
-pub fn shell_word(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|it| it.is_ascii_alphanumeric() || "-_.:@/=,".contains(it));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }

@@ -1,9 +1,8 @@
 //! An authorization denial, and its explanation in the log.
 
-use std::borrow::Cow;
 use std::fmt;
 
-use raftsman_types::Caller;
+use raftsman_types::{Caller, shell_word};
 
 use super::entry::{Acl, WILDCARD};
 use super::permissions::{Operation, ResourceType};
@@ -83,14 +82,9 @@ impl Denial<'_> {
 }
 
 /// Quotes the text as one word for a POSIX shell, and shortens long text.
-fn quoted(text: &str) -> Cow<'_, str> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.:@/".contains(c);
-    if !text.is_empty() && text.len() <= MAX_SHOWN_CHARS && text.chars().all(is_plain) {
-        return text.into();
-    }
+fn quoted(text: &str) -> String {
     let shown: String = text.chars().take(MAX_SHOWN_CHARS).collect();
-    let rest = if shown.len() < text.len() { "..." } else { "" };
-    format!("'{}'{rest}", shown.replace('\'', r"'\''")).into()
+    format!("{}{}", shell_word(&shown), if shown.len() < text.len() { "..." } else { "" })
 }
 
 #[cfg(test)]

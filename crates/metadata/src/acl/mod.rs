@@ -12,7 +12,7 @@ mod filter;
 mod permissions;
 mod set;
 
-pub use advice::{grant_advice, shell_word};
+pub use advice::grant_advice;
 pub use denial::{Denial, DenialCause};
 pub use entry::Acl;
 pub(crate) use entry::WILDCARD;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use raftsman_metadata::ThrottledSide;
 use raftsman_replication::FollowerConfirmation;
+use raftsman_settings::{Defaults, NodeSettings, node};
 use raftsman_types::MonotonicTime;
 
 use crate::background::checkpoints::{checkpoint_log_starts, checkpoint_replicas, consolidate_checkpoints};
-use crate::config::DEFAULT_RETENTION_CHECK_INTERVAL;
 use crate::partition::Partition;
 use crate::partition::core::{Core, FetchStream, HousekeepingWork};
 use crate::publish::creating::create_pending;
@@ -163,7 +163,10 @@ impl Housekeeping {
     fn report_lost_contact(&mut self, core: &Core) {
         let now = core.now();
         let last_response = core.contact.last_response();
-        if last_response == self.reported_response || core.contact.is_live(now) || core.contact.is_listening(now) {
+        if last_response == self.reported_response
+            || core.contact.is_live(now)
+            || core.contact.is_recovering_from_pause(now)
+        {
             return;
         }
         if now < self.next_contact_warning {
@@ -190,7 +193,7 @@ fn record_progress(core: &Core) {
 fn apply_retention_if_full(inner: &Replicas) {
     let core = &inner.core;
     let is_any_full = inner.directories.iter().any(|directory| directory.is_full());
-    let is_postponed = core.config.retention_check_interval > DEFAULT_RETENTION_CHECK_INTERVAL;
+    let is_postponed = core.config.retention_check_interval > Defaults.interval(node::LOG_RETENTION_CHECK_INTERVAL_MS);
     if is_any_full && !is_postponed && core.deletion_permit().is_some() {
         let replicas = inner.partitions.sorted();
         replicas.iter().filter(|replica| replica.directory().is_full()).for_each(Partition::apply_retention);

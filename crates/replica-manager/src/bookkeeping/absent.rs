@@ -1,6 +1,6 @@
 //! Replicas that are not on this broker's disks, or cannot be used. `startup::absent` finds them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use raftsman_env::sync::Mutex;
@@ -8,13 +8,10 @@ use raftsman_metadata::{MetadataImage, PartitionImage, RecoveryState};
 use raftsman_types::{BrokerId, DirectoryId, Offset, PartitionEpoch, TopicIdPartition, TopicPartition};
 
 use crate::bookkeeping::directories::LogDirectories;
+use crate::bookkeeping::found::FlushedElsewhere;
 use crate::disk::recorded_directory;
 use crate::partition::core::Core;
 use crate::requests::unavailable::ReplicaUnavailable;
-
-/// Evidence that a replica was once flushed in a log directory other than the one in which it was opened at startup.
-/// Maps the replica and that other directory to the recovery point in the directory's checkpoint file.
-pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 #[derive(Default)]
 pub(crate) struct AbsentReplicas {

@@ -4,13 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use raftsman_types::{BrokerEpoch, TopicIdPartition, TopicPartition};
+use raftsman_types::{BrokerEpoch, DirectoryId, Offset, TopicIdPartition, TopicPartition};
 
-use crate::bookkeeping::absent::FlushedElsewhere;
 use crate::bookkeeping::corrupt::CorruptReplica;
 use crate::bookkeeping::partitions::PartitionMap;
 use crate::partition::Partition;
 use crate::partition::core::Directory;
+
+/// Evidence that a replica was once flushed in a log directory other than the one in which it was opened at startup.
+/// Maps the replica and that other directory to the recovery point in the directory's checkpoint file.
+pub(crate) type FlushedElsewhere = BTreeMap<(TopicIdPartition, DirectoryId), Offset>;
 
 /// The replicas found in all log directories.
 pub(crate) struct FoundReplicas {

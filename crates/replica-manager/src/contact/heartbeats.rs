@@ -118,7 +118,7 @@ impl Contact {
         let rule = self.rule.lock();
         let max_wait = self.session_timeout / 2;
         let is_backed = confirmation.lasts(now, self.session_timeout + max_wait) && !rule.is_deposed();
-        now <= rule.live_until() + max_wait || rule.is_listening(now) || is_backed
+        now <= rule.live_until() + max_wait || rule.is_recovering_from_pause(now) || is_backed
     }
 
     /// The default of `unclean.leader.election.enable`, as last reported by a controller, or true if it is unknown. It
@@ -144,14 +144,14 @@ impl Contact {
 
     /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
     /// partitions.
-    pub fn is_listening(&self, now: MonotonicTime) -> bool {
-        !self.is_live(now) && self.rule.lock().is_listening(now)
+    pub fn is_recovering_from_pause(&self, now: MonotonicTime) -> bool {
+        !self.is_live(now) && self.rule.lock().is_recovering_from_pause(now)
     }
 
     /// Records that this broker, after resuming from a process pause, now knows whether it still leads its partitions.
-    /// [`is_listening`](Self::is_listening) then returns false.
-    pub fn stop_listening(&self) {
-        self.change(ControllerContact::stop_listening);
+    /// [`is_recovering_from_pause`](Self::is_recovering_from_pause) then returns false.
+    pub fn end_pause_recovery(&self) {
+        self.change(ControllerContact::end_pause_recovery);
     }
 
     /// Wakes the callers of [`wait_until`](Self::wait_until) after a follower has responded to a probe.

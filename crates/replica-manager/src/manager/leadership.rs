@@ -57,16 +57,16 @@ impl ReplicaManager {
     /// If this process has just resumed from a pause, returns a future that completes once the broker knows whether it
     /// still leads its partitions, or after a short timeout. Otherwise returns `None`. Requests that are handled before
     /// the future completes might wrongly report a lost leadership.
-    pub fn listening(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
-        self.is_listening().then(|| {
+    pub fn pause_recovery(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
+        self.is_recovering_from_pause().then(|| {
             let core = Arc::clone(&self.inner.core);
-            async move { core.contact.wait_until(|| !core.contact.is_listening(core.now())).await }
+            async move { core.contact.wait_until(|| !core.contact.is_recovering_from_pause(core.now())).await }
         })
     }
 
     /// Whether this process has just resumed from a pause, and is waiting to learn whether it still leads its
     /// partitions.
-    pub(crate) fn is_listening(&self) -> bool {
+    pub(crate) fn is_recovering_from_pause(&self) -> bool {
         let core = &self.inner.core;
         if core.contact.is_live(core.now()) {
             return false;
@@ -75,7 +75,7 @@ impl ReplicaManager {
             core.followers.probe();
             self.inner.on_probe_response();
         }
-        core.contact.is_listening(core.now())
+        core.contact.is_recovering_from_pause(core.now())
     }
 
     /// Call this before a read that must not return stale state. While no controller responds, another broker may have

@@ -117,7 +117,7 @@ impl Partition {
             log_start_offset: state.start(),
             leader_epoch: epoch,
             duplicate: info.duplicate_of.is_some(),
-            needs_flush: last < state.flush_target(),
+            awaits_flush: last < state.flush_target(),
         };
         if !appended.duplicate {
             let log_end_offset = state.log.log_end_offset();

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use raftsman_log::{DeletedSegments, SEGMENTS_PER_STEP};
 use raftsman_replication::{FollowerEvent, LeaderEvent};
+use raftsman_settings::{Defaults, NodeSettings, node};
 use raftsman_types::{LeaderEpoch, Offset, WallTime};
 use tokio::sync::oneshot;
 
@@ -9,7 +10,6 @@ use super::cleanup::log_retention;
 use super::core::Directory;
 use super::{Availability, Partition, ReplicaState, Role};
 use crate::activity::CheckedGuard;
-use crate::config::DEFAULT_FILE_DELETE_DELAY;
 use crate::disk::removals::Removal;
 use crate::requests::waiters::CommitOutcome;
 use crate::{DeleteRecordsError, RecordsDeleted};
@@ -267,7 +267,8 @@ impl Partition {
     /// Queues the removal of the deleted segments whose `file.delete.delay.ms` has passed. If the disk is full, the
     /// delay is skipped, unless the operator has raised the setting above its default to keep the files.
     pub fn remove_deleted_files(&self) {
-        let skips_delay = self.directory().is_full() && self.file_delete_delay() <= DEFAULT_FILE_DELETE_DELAY;
+        let skips_delay = self.directory().is_full()
+            && self.file_delete_delay() <= Defaults.interval(node::LOG_SEGMENT_DELETE_DELAY_MS);
         self.remove_files_due_by(if skips_delay { WallTime(i64::MAX) } else { self.core.wall_time() });
     }
 

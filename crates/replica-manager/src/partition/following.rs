@@ -6,7 +6,7 @@ use raftsman_records::split_batches;
 use raftsman_replication::{Durability, Follower, FollowerEffect, FollowerEvent};
 use raftsman_rpc::replica as pb;
 use raftsman_types::{BrokerId, ErrorCode, LeaderEpoch, Offset};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::{Availability, FollowerRole, Partition, ReplicaState, Role};
 use crate::AppendError;
@@ -15,7 +15,7 @@ use crate::incidents::Incident;
 use crate::partition::core::FetchStream;
 
 /// A stack of pending events: the last element is handled first.
-type Events = SmallVec<[FollowerEvent; 2]>;
+type Events = SmallVec<FollowerEvent, 2>;
 
 thread_local! {
     /// A reusable buffer for the effects of the follower's state machine, so that a step does not allocate.
@@ -171,7 +171,7 @@ impl Partition {
         mut payload: Option<Bytes>,
     ) {
         let committed = if let FollowerEvent::Data { high_watermark, .. } = event { high_watermark } else { 0 };
-        let mut events: Events = smallvec![event];
+        let mut events = Events::from([event]);
         let mut effects = EFFECTS.take();
         while let Some(event) = events.pop() {
             let Role::Follower(FollowerRole { machine, stream, .. }) = &mut state.role else { return };
@@ -269,7 +269,7 @@ impl Partition {
         // While the log has unrepaired corruption, postpone a truncation that removes records. The position at which to
         // truncate may be inside the corrupt data.
         if to < state.log.log_end_offset() && self.core.findings.has_any(self.at) {
-            return smallvec![FollowerEvent::AppendRejected];
+            return Events::from([FollowerEvent::AppendRejected]);
         }
         self.report_truncation(state, leader, to);
         let done = self.truncate_to_leader(state, to);
@@ -315,10 +315,10 @@ impl Partition {
     ) -> Events {
         if let Err(reason) = check(&records, leader_epoch) {
             tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {reason}");
-            return smallvec![FollowerEvent::AppendRejected];
+            return Events::from([FollowerEvent::AppendRejected]);
         }
         if !self.directory().has_space(records.len(), false) || self.waits_for_quarantine() {
-            return smallvec![FollowerEvent::DiskFull];
+            return Events::from([FollowerEvent::DiskFull]);
         }
         let defers = state.durability() == Durability::Flushed;
         state.log.defer_writes(defers);
@@ -362,7 +362,7 @@ impl Partition {
             }
             Err(error) => {
                 tracing::error!(partition = %self.name(), "rejecting records from the leader, and fetching them again: {error}");
-                smallvec![FollowerEvent::AppendRejected]
+                Events::from([FollowerEvent::AppendRejected])
             }
         }
     }
@@ -373,19 +373,19 @@ impl Partition {
             // later and the leader reports the divergence again, which retries the truncation.
             Err(error) if error.is_out_of_files() => {
                 self.core.ran_out_of_files(&error);
-                return smallvec![FollowerEvent::AppendRejected];
+                return Events::from([FollowerEvent::AppendRejected]);
             }
             // The truncation failed on a full disk and left the log unchanged. Once the disk has space, the follower
             // subscribes again and the leader reports the divergence again, which retries the truncation.
             Err(error) if error.is_out_of_space() => {
                 tracing::warn!(partition = %self.name(), "cannot truncate the log while the disk is full: {error}");
                 self.directory().out_of_space();
-                return smallvec![FollowerEvent::DiskFull];
+                return Events::from([FollowerEvent::DiskFull]);
             }
             // The log is unchanged, and the truncation is retried in the same way until the segment is repaired.
             Err(raftsman_log::LogError::Storage(error)) if error.is_unreadable() => {
                 self.on_read_error(&error.into());
-                return smallvec![FollowerEvent::AppendRejected];
+                return Events::from([FollowerEvent::AppendRejected]);
             }
             Err(error) => {
                 self.directory().fail(&self.core, &error);
@@ -407,10 +407,10 @@ impl Partition {
         let last_epoch = state.latest_epoch();
         let last_record_epoch = state.last_record_epoch();
         // The caller pops events from the end of the list, so the last event here is handled first.
-        smallvec![
+        Events::from([
             self.recheck_durable_log_start(state),
-            FollowerEvent::Truncated { log, last_epoch, last_record_epoch }
-        ]
+            FollowerEvent::Truncated { log, last_epoch, last_record_epoch },
+        ])
     }
 }
 

@@ -67,7 +67,6 @@ impl Partition {
         let settings = LeaderSettings {
             replica_lag_time_max: self.core.config.replica_lag_time_max,
             follower_silence: 2 * self.core.config.session_timeout,
-            ..Default::default()
         };
         // Clamp the flush target to the log end, because a cluster link may have truncated the log below the target.
         state.clamp_flush_target();

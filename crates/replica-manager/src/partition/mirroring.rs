@@ -50,7 +50,7 @@ impl Partition {
                 log_start_offset: state.start(),
                 leader_epoch,
                 duplicate: true,
-                needs_flush: false,
+                awaits_flush: false,
             })),
         }
     }

@@ -42,7 +42,7 @@ pub struct Appended {
     /// Whether the log had this batch already, so that nothing was written (KIP-98).
     pub duplicate: bool,
     /// Whether even a request with acks=1 has to [wait for the flush](crate::ReplicaManager::await_flush).
-    pub needs_flush: bool,
+    pub awaits_flush: bool,
 }
 
 /// Why records were not appended or not committed.

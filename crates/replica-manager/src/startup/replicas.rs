@@ -10,7 +10,7 @@ use raftsman_log::{FlushTicket, Log, LogConfig, LogError, LogOpening};
 use raftsman_types::{BrokerEpoch, DirectoryId, Offset, TopicId, TopicIdPartition, TopicPartition, WallTime};
 
 use crate::background::checkpoints::write_last_checkpoint;
-use crate::bookkeeping::absent::FlushedElsewhere;
+use crate::bookkeeping::found::FlushedElsewhere;
 use crate::bookkeeping::found::FoundReplicas;
 use crate::bookkeeping::partitions::PartitionMap;
 use crate::disk::log_memory::LogMemory;

@@ -128,5 +128,5 @@ fn all_replicas_of_a_written_topic_flush_a_transaction_before_it_is_acknowledged
     assert_eq!(flushed(), [1, 1]);
     end(&cluster, 0, 0, Epochs::Same).expect("ended");
     assert_eq!(flushed(), [2, 2]);
-    assert!(!cluster.produce(1, Acks::All, &["outside a transaction"]).expect("committed").needs_flush);
+    assert!(!cluster.produce(1, Acks::All, &["outside a transaction"]).expect("committed").awaits_flush);
 }

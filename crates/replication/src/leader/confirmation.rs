@@ -108,7 +108,11 @@ mod tests {
             recovering: false,
         };
         let log = LogPosition::default();
-        Leader::new(LeaderSettings::default(), BrokerId(1), view, log, 0, at(0), &mut Vec::new())
+        let settings = LeaderSettings {
+            replica_lag_time_max: std::time::Duration::from_secs(30),
+            follower_silence: std::time::Duration::from_secs(2),
+        };
+        Leader::new(settings, BrokerId(1), view, log, 0, at(0), &mut Vec::new())
     }
 
     fn step(leader: &mut Leader, event: LeaderEvent) {

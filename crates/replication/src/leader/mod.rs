@@ -25,27 +25,17 @@ use progress::ReplicaProgress;
 /// The log start offset of a replica that has not reported one yet. Kafka also uses -1.
 const UNKNOWN_START: Offset = -1;
 
+/// How long to wait before an ISR change is proposed again.
+const ISR_RETRY: Duration = Duration::from_millis(200);
+/// How long the controller may still apply an AlterPartition request that got no response.
+pub const ISR_REQUEST_LIFETIME: Duration = Duration::from_secs(10);
+
 #[derive(Debug, Clone, Copy)]
 pub struct LeaderSettings {
     /// How long an in-sync follower may stay behind the log end (`replica.lag.time.max.ms`).
     pub replica_lag_time_max: Duration,
     /// How long records may wait for a follower whose stream has broken, if the ISR can spare the follower.
     pub follower_silence: Duration,
-    /// How long to wait before an ISR change is proposed again.
-    pub isr_retry: Duration,
-    /// How long the controller may still apply an AlterPartition request that got no response.
-    pub isr_request_lifetime: Duration,
-}
-
-impl Default for LeaderSettings {
-    fn default() -> LeaderSettings {
-        LeaderSettings {
-            replica_lag_time_max: Duration::from_secs(30),
-            follower_silence: Duration::from_secs(2),
-            isr_retry: Duration::from_millis(200),
-            isr_request_lifetime: Duration::from_secs(10),
-        }
-    }
 }
 
 /// Too few replicas are in sync for a write with acks=all.

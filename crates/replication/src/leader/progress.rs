@@ -57,6 +57,8 @@ const NEAR_ACKS: u32 = 3;
 /// A follower that lags by more than this time never counts as about to join the ISR, so the high watermark does not
 /// wait for it. With such a follower in the ISR, every acks=all request would take at least this long.
 const MAX_NEAR: Duration = Duration::from_secs(5);
+// Otherwise no follower could ever join.
+const _: () = assert!(NEAR.as_millis() < MAX_NEAR.as_millis());
 /// When a follower is about to join the ISR, the high watermark waits for it to catch up. The wait is this margin plus
 /// twice the time that the follower took to reach its last `LogEndMark`. That should be enough to replicate the records
 /// appended since the mark.

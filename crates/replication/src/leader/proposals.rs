@@ -153,8 +153,8 @@ impl Leader {
             // The response is obsolete: a metadata update has already delivered a newer partition epoch.
             return;
         }
-        let retry = now + self.settings.isr_retry;
-        let lifetime = now + self.settings.isr_request_lifetime;
+        let retry = now + super::ISR_RETRY;
+        let lifetime = now + super::ISR_REQUEST_LIFETIME;
         match (response, self.isr.pending_mut()) {
             (_, None) => {}
             // The proposal stays pending, and the maximal ISR unchanged, until a metadata update shows the new ISR.
@@ -173,7 +173,7 @@ impl Leader {
 
     /// Handles the controller's rejection of the pending proposal.
     fn on_rejection(&mut self, now: MonotonicTime, error: ErrorCode) {
-        let lifetime = self.settings.isr_request_lifetime;
+        let lifetime = super::ISR_REQUEST_LIFETIME;
         let Some(pending) = self.isr.pending_mut() else { return };
         match error {
             ErrorCode::IneligibleReplica | ErrorCode::InvalidRequest | ErrorCode::OperationNotAttempted => {
@@ -181,13 +181,13 @@ impl Leader {
                     // The controller rejected the latest attempt of this proposal, but an earlier attempt that got no
                     // response may still take effect. Keep the proposal pending until that attempt's
                     // `isr_request_lifetime` has passed.
-                    pending.resend_at = Some(now + self.settings.isr_retry);
+                    pending.resend_at = Some(now + super::ISR_RETRY);
                     return;
                 }
                 let proposed = std::mem::take(&mut pending.proposed);
                 self.isr.abandon();
                 self.one_by_one = true;
-                let until = now + self.settings.isr_retry;
+                let until = now + super::ISR_RETRY;
                 let me = self.me;
                 for replica in &mut self.replicas {
                     let joining = proposed.contains(&replica.broker) && !self.isr.committed().contains(&replica.broker);
@@ -204,7 +204,7 @@ impl Leader {
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::UnknownTopicId => pending.resend_at = None,
             // Any other error is temporary.
-            _ => pending.resend_at = Some(now + self.settings.isr_retry),
+            _ => pending.resend_at = Some(now + super::ISR_RETRY),
         }
     }
 

@@ -20,7 +20,7 @@ pub(crate) mod uuid;
 pub use filter::FieldFilter;
 pub use path::{FieldPath, Root};
 pub use primitive::Primitive;
-pub use time::timestamp_text;
+pub use time::{parse_datetime, timestamp_text};
 pub use typed_time::{age_ms, may_mean_months, relative_time_ms, unix_time_ms};
 
 /// How a payload is spelled in JSON.

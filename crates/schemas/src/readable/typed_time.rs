@@ -32,29 +32,9 @@ pub fn may_mean_months(text: &str) -> bool {
 
 /// Reads a duration such as `1h30m`, in either case, unless it [may mean months](may_mean_months).
 pub fn age_ms(text: &str) -> Option<i64> {
-    let text = (!may_mean_months(text)).then(|| text.to_ascii_lowercase())?;
-    let (mut rest, mut sum) = (text.trim(), 0.0);
-    loop {
-        let (number, after) = rest.split_at(rest.find(|it: char| !it.is_ascii_digit() && it != '.')?);
-        let after = after.trim_start();
-        let (unit, after) = after.split_at(after.find(|it: char| !it.is_ascii_alphabetic()).unwrap_or(after.len()));
-        let unit_ms = match unit {
-            "ms" => 1.0,
-            "s" | "sec" | "secs" | "second" | "seconds" => 1e3,
-            "m" | "min" | "mins" | "minute" | "minutes" => 60e3,
-            "h" | "hr" | "hrs" | "hour" | "hours" => 3_600e3,
-            "d" | "day" | "days" => 86_400e3,
-            "w" | "week" | "weeks" => 604_800e3,
-            "y" | "year" | "years" => 365.0 * 86_400e3,
-            _ => return None,
-        };
-        sum += number.parse::<f64>().ok()? * unit_ms;
-        rest = after.trim_start();
-        if rest.is_empty() {
-            // The conversion saturates.
-            return Some(sum as i64);
-        }
-    }
+    let text = (!may_mean_months(text) && text.contains(char::is_alphabetic)).then(|| text.to_ascii_lowercase())?;
+    let age = humantime::parse_duration(&text).ok().filter(|age| age.is_zero() || age.as_millis() > 0)?;
+    age.as_millis().try_into().ok()
 }
 
 /// Reads a Unix time in seconds, milliseconds, microseconds or nanoseconds as milliseconds.

@@ -364,3 +364,14 @@ fn a_mistyped_filter_is_explained() {
     let columns = FieldPath::parse_list(" a.b , 'c,d',$key,").unwrap();
     assert_eq!(Vec::from_iter(columns.iter().map(|path| path.text.as_str())), ["a.b", "'c,d'", "$key"]);
 }
+
+#[test]
+fn typed_dates_are_in_utc_unless_they_have_a_zone() {
+    use raftsman_schemas::readable::parse_datetime;
+    for text in ["2024-02-29T12:00:00.000", "2024-02-29T14:00:00+02:00", "2024-02-29 12:00", "2024-02-29T07:30-0430"] {
+        assert_eq!(parse_datetime(text), Some(1_709_208_000_000), "{text}");
+    }
+    for text in ["", "2023-02-29", "2024-01-01T25:00", "29.02.2024", "2024-01-01T10:00+2", "2024-01-01T10:00+0é0"] {
+        assert_eq!(parse_datetime(text), None, "{text}");
+    }
+}

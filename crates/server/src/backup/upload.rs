@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use raftsman_broker::api::BrokerState;
 use raftsman_broker::config::RemoteConfig;
 use raftsman_broker::deletion::DeletionGuard;
 use raftsman_broker::{BrokerHandle, metadata_is_current};
@@ -36,13 +37,13 @@ struct Uploader<'a> {
 /// Takes and expires snapshots. On the live broker with the lowest ID, `last_ms` holds the time of its last
 /// snapshot, or the time at which it took over. On the other brokers it is 0.
 pub(crate) async fn back_up(broker: &BrokerHandle, last_ms: &AtomicI64) {
-    let Some(remote) = &broker.state().config.remote else { return };
+    let Some(remote) = &broker.state().services.remote else { return };
     let Some(interval_ms) = remote.backup_interval.map(millis) else { return warn_of_backups(broker, remote).await };
     let (started_at, ages) = (Instant::now(), SnapshotAges::default());
     let mut uploader =
         Uploader { broker, remote, interval_ms, started_at, listed_at: started_at, ages, generation: None, last: None };
     let config = &broker.state().config;
-    let mut status = BackupStatus::new(config.conditions.clone(), config.node_id, interval_ms);
+    let mut status = BackupStatus::new(broker.state().services.conditions.clone(), config.node_id, interval_ms);
     let mut is_failing = false;
     loop {
         let began = now();
@@ -170,16 +171,16 @@ async fn warn_of_backups(broker: &BrokerHandle, remote: &RemoteConfig) {
         ),
         Err(error) => return tracing::warn!("cannot check whether the bucket has backups: {error}"),
     }
-    let config = &broker.state().config;
+    let BrokerState { config, services, .. } = &**broker.state();
     let message =
         format!("object storage has backups, but node {} takes none without backup.interval.ms", config.node_id);
     let remedy =
         format!("Set it on all brokers. To give up all backups, remove `{cluster_id}/backups/` from the bucket");
-    config.conditions.raise("interval", Condition::new(&BACKUP_FAILING, message).with_remedy(remedy));
+    services.conditions.raise("interval", Condition::new(&BACKUP_FAILING, message).with_remedy(remedy));
     loop {
         sleep(RELIST_INTERVAL).await;
         if SnapshotName::list(&*remote.bucket, &cluster_id).await.is_ok_and(|names| names.is_empty()) {
-            return config.conditions.clear(&BACKUP_FAILING, "interval");
+            return services.conditions.clear(&BACKUP_FAILING, "interval");
         }
     }
 }

@@ -37,8 +37,8 @@ pub trait Value: Sized {
     fn from_text(text: &str) -> Option<Self>;
 }
 
-/// A number type that is wide enough for a setting of type `T`. Kafka's numbers are all signed,
-/// while components often count in unsigned ones, so a negative value may still not fit.
+/// A number type in which a component may keep a setting of type `T`. Kafka's numbers are all signed, and some are
+/// wider than what they count, so a value may still not fit.
 pub trait Holds<T>: FromStr {}
 
 macro_rules! numbers {
@@ -56,8 +56,8 @@ macro_rules! numbers {
 
 numbers! {
     i16: Short, held by i16, i32, i64;
-    i32: Int, held by i32, u32, i64, u64, usize;
-    i64: Long, held by i64, u64;
+    i32: Int, held by i16, i32, u32, i64, u64, usize;
+    i64: Long, held by i64, u64, usize;
     f64: Double, held by f64;
 }
 

@@ -27,7 +27,7 @@ pub(crate) async fn create(state: &BrokerState, caller: &Caller, names: &[Str]) 
     let request = CreateTopicsRequest { topics, ..Default::default() };
     let asked = ask(state, caller, &request, CREATE_TOPICS_VERSION, CREATE_TIMEOUT).await;
     let log_failure = |cause: &str| {
-        state.config.conditions.failed(&AUTO_CREATE, Subject::Name(raftsman_types::listed(names, 3)), &cause)
+        state.services.conditions.failed(&AUTO_CREATE, Subject::Name(raftsman_types::listed(names, 3)), &cause)
     };
     let response = match asked {
         Ok(Ok(response)) => response,

@@ -227,7 +227,7 @@ impl<S: Node> Description<'_, S> {
     fn log_levels(&self) -> Vec<Entry> {
         /// Kafka's config source DYNAMIC_BROKER_LOGGER_CONFIG.
         const LOG_LEVEL: i8 = 6;
-        let levels = self.ctx.state.config().loggers.levels().into_iter().filter(|(name, _)| self.wants(name));
+        let levels = self.ctx.state.services().loggers.levels().into_iter().filter(|(name, _)| self.wants(name));
         let entry = |(name, level): (&'static str, LogLevel)| Entry {
             name: Str::from(name),
             value: Some(Str::from(level.name())),

@@ -103,9 +103,9 @@ pub(crate) async fn ask<R: Forwarded>(
             Ok(outcome) => outcome,
             Err(rejection) => return Ok(Err(rejection)),
         };
-    state.config().budgets.note_new_partitions(caller, request.created_partitions(&response));
+    state.services().budgets.note_new_partitions(caller, request.created_partitions(&response));
     if request.exceeded_budget(&response) {
-        state.config().budgets.note_rejected_partitions();
+        state.services().budgets.note_rejected_partitions();
     }
     let left = deadline.saturating_duration_since(Instant::now()).max(MIN_TIMEOUT);
     if !state.metadata().wait_for_version(metadata_version, left).await {

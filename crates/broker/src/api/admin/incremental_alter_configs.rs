@@ -70,7 +70,7 @@ fn alter_levels(ctx: &Context<impl Node>, resource: &AlterConfigsResource, valid
         };
         changes.push((name, level));
     }
-    let loggers = &ctx.state.config().loggers;
+    let loggers = &ctx.state.services().loggers;
     let unknown = |name: &str| Outcome::of(ErrorCode::InvalidConfig, format!("Logger {name} does not exist!"));
     if validate_only {
         let known = loggers.levels();

@@ -56,10 +56,10 @@ where
 {
     let subject = Subject::Name(name.to_owned());
     while let Err(cause) = attempt().await {
-        state.config.conditions.failed(change, subject.clone(), &cause);
+        state.services.conditions.failed(change, subject.clone(), &cause);
         sleep(RETRY_INTERVAL).await;
     }
-    state.config.conditions.succeeded(change, &subject);
+    state.services.conditions.succeeded(change, &subject);
 }
 
 async fn add_replicas(state: &BrokerState, name: &str) -> Result<(), String> {

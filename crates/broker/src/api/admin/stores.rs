@@ -22,7 +22,7 @@ pub(super) struct Changes<'a> {
 /// because only the broker can read the files. Blocks while reading the files, at most once per request.
 pub(super) fn rejected<'a>(ctx: &Context<impl Node>, mut all: impl Iterator<Item = Changes<'a>>) -> Option<Outcome> {
     let config = ctx.state.config();
-    let stores = config.stores.as_ref()?;
+    let stores = ctx.state.services().stores.as_ref()?;
     let own_id = config.node_id.to_string();
     let changes = all.find(|c| c.resource_type == ConfigResourceType::Broker.code() && c.resource == own_id)?;
     let named: Vec<_> = changes.values.into_iter().filter(|(key, _)| listener::is_store(key)).collect();

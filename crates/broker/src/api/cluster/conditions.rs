@@ -25,7 +25,7 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn describe(ctx: &Context<impl Node>, timeout_ms: i32) -> Vec<DescribedCondition> {
     let config = ctx.state.config();
-    let all = config.conditions.collect(config.node_id.0, timeout(timeout_ms)).await;
+    let all = ctx.state.services().conditions.collect(config.node_id.0, timeout(timeout_ms)).await;
     select(all.iter().map(DescribedCondition::from), config.node_id, |condition| is_visible(ctx, condition))
 }
 

@@ -8,7 +8,7 @@ use raftsman_types::{BrokerId, IncarnationId, Uuid};
 use super::APIS;
 use crate::api::Node;
 use crate::cluster::{BrokerStatus, ControllerClient, MetadataCache};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::metrics::RequestMetrics;
 
 /// The budget for the responses that clients have not read yet.
@@ -17,6 +17,7 @@ const RESPONSE_BYTES: usize = 16 << 20;
 /// The state that a controller needs to serve Kafka protocol requests.
 pub struct ControllerNode {
     config: BrokerConfig,
+    services: NodeServices,
     metadata: MetadataCache,
     controller: OnceLock<ControllerClient>,
     requests: RequestMetrics,
@@ -26,9 +27,10 @@ pub struct ControllerNode {
 impl ControllerNode {
     /// Creates the node. `metadata` must receive the images that the controller applies, and
     /// `config.controller_endpoints` must list this controller first.
-    pub fn new(config: BrokerConfig, metadata: MetadataCache) -> ControllerNode {
+    pub fn new(config: BrokerConfig, services: NodeServices, metadata: MetadataCache) -> ControllerNode {
         ControllerNode {
             config,
+            services,
             metadata,
             controller: OnceLock::new(),
             requests: RequestMetrics::default(),
@@ -49,6 +51,10 @@ impl Node for ControllerNode {
 
     fn config(&self) -> &BrokerConfig {
         &self.config
+    }
+
+    fn services(&self) -> &NodeServices {
+        &self.services
     }
 
     fn metadata(&self) -> &MetadataCache {

@@ -47,7 +47,7 @@ const APPEND_BUDGET: Duration = Duration::from_millis(1);
 /// The parameters that apply to all partitions of a request.
 #[derive(Clone, Copy)]
 struct ProduceParameters {
-    acks: Option<Acks>,
+    acks: Result<Acks, ErrorCode>,
     version: i16,
     arrived: Instant,
 }
@@ -95,10 +95,10 @@ pub async fn handle(
     version: i16,
 ) -> Result<HandlerResponse<ProduceResponse>, CloseReason> {
     let acks = match request.acks {
-        0 => Some(Acks::None),
-        1 => Some(Acks::Leader),
-        -1 => Some(Acks::All),
-        _ => None,
+        0 => Ok(Acks::None),
+        1 => Ok(Acks::Leader),
+        -1 => Ok(Acks::All),
+        _ => Err(ErrorCode::InvalidRequiredAcks),
     };
     let params = ProduceParameters { acks, version, arrived: Instant::now() };
     let deadline = params.arrived + Duration::from_millis(request.timeout_ms.max(0) as u64);
@@ -115,8 +115,8 @@ pub async fn handle(
         .store(first_batch.is_some_and(BatchHeader::has_producer_id), Ordering::Relaxed);
     note_new_producer(ctx, &topics);
     // During shutdown, acks=1 also waits for the commit: unreplicated records would be lost when leadership moves.
-    let is_leader_stopping = acks == Some(Acks::Leader) && ctx.state.broker_status.is_stopping();
-    if let Some(acks @ (Acks::Leader | Acks::All)) = acks {
+    let is_leader_stopping = acks == Ok(Acks::Leader) && ctx.state.broker_status.is_stopping();
+    if let Ok(acks @ (Acks::Leader | Acks::All)) = acks {
         for topic in &mut topics {
             await_storage(ctx, topic, acks, is_leader_stopping, deadline).await;
         }
@@ -127,7 +127,7 @@ pub async fn handle(
         let targets = Vec::from_iter(appended.map(|append| Target::Partition(append.at)));
         Box::pin(faults.hold_response(&targets)).await?;
     }
-    if acks == Some(Acks::None) {
+    if acks == Ok(Acks::None) {
         let failed = topics.iter().flat_map(|topic| &topic.appends).find_map(|a| a.outcome.as_ref().err());
         return match failed {
             Some(rejection) => {
@@ -188,7 +188,7 @@ fn note_new_producer(ctx: &Context, topics: &[Topic]) {
     let appended = topics.iter().flat_map(|topic| &topic.appends).filter(|append| append.outcome.is_ok());
     let partitions = appended.filter_map(|append| append.batch.as_ref()).filter(is_first).count();
     if partitions > 0 {
-        ctx.state.config.budgets.note_new_producer(&ctx.caller, partitions);
+        ctx.state.services.budgets.note_new_producer(&ctx.caller, partitions);
     }
 }
 
@@ -287,7 +287,7 @@ fn admit(
     if let Some(rejection) = transactions.rejection() {
         return Err(rejection);
     }
-    let acks = params.acks.ok_or(ErrorCode::InvalidRequiredAcks)?;
+    let acks = params.acks?;
     topic.target?;
     let uses_zstd = batch.is_some_and(|batch| batch.compression() == Ok(Compression::Zstd));
     if params.version < ZSTD_FROM && uses_zstd {
@@ -344,7 +344,7 @@ async fn await_storage(ctx: &Context, topic: &mut Topic, acks: Acks, is_leader_s
         let batch = append.batch;
         let Ok(appended) = append.outcome else { continue };
         let mut stored = Ok(());
-        if acks == Acks::Leader && appended.needs_flush {
+        if acks == Acks::Leader && appended.awaits_flush {
             stored = ctx.state.replicas.await_flush(at, appended, deadline.max(Instant::now() + FLUSH_TIMEOUT)).await;
         }
         if stored.is_ok() && (acks == Acks::All || is_leader_stopping) {

@@ -23,7 +23,7 @@ use raftsman_types::{BrokerId, Caller, ErrorCode, Offset};
 
 use super::admin::forward::ask_controller;
 use crate::cluster::{ControllerClient, MetadataCache};
-use crate::config::BrokerConfig;
+use crate::config::{BrokerConfig, NodeServices};
 use crate::coordinator::leader_of;
 use crate::peers::Peers;
 
@@ -34,6 +34,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) fn link_service(
     config: &BrokerConfig,
+    services: &NodeServices,
     metadata: &MetadataCache,
     replicas: &ReplicaManager,
     controller: &ControllerClient,
@@ -56,7 +57,7 @@ pub(crate) fn link_service(
         images: metadata.subscribe(),
         replicas: replicas.clone(),
         cluster: Box::new(OwnCluster { metadata: metadata.clone(), controller: controller.clone(), peers }),
-        conditions: config.conditions.clone(),
+        conditions: services.conditions.clone(),
     })
 }
 

@@ -266,7 +266,7 @@ impl Fetch<'_> {
                 "a worker of group {group} kept jobs for longer than the job timeout, because it takes jobs from several \
                  brokers at a time; set share.acquire.mode=record_limit in the worker"
             );
-            self.ctx.state.config.conditions.failed(&SPREAD_JOBS, Subject::Name(self.member.to_string()), &cause);
+            self.ctx.state.services.conditions.failed(&SPREAD_JOBS, Subject::Name(self.member.to_string()), &cause);
         }
     }
 

@@ -108,7 +108,7 @@ async fn a_new_group_is_rejected_until_its_budget_is_raised() {
     let rejected = join(&sole).await;
     assert_eq!(rejected.error_code, ErrorCode::GroupMaxSizeReached.code());
     assert!(rejected.error_message.is_some_and(|message| message.contains(KEY)));
-    assert!(sole.broker.state.config.budgets.status().iter().all(|budget| budget.client.is_none()));
+    assert!(sole.broker.state.services.budgets.status().iter().all(|budget| budget.client.is_none()));
 
     sole.set_of(ConfigResource::cluster(), &[(KEY, "100000")]);
     assert_eq!(join(&sole).await.error_code, 0);

@@ -94,6 +94,7 @@ impl TestBroker {
 
     /// A broker with these settings for its replicas.
     pub(super) fn with_replicas(image: MetadataImage, config: BrokerConfig, replicas: ReplicaConfig) -> TestBroker {
+        let services = crate::config::NodeServices::default();
         let temporary = tempfile::tempdir().unwrap();
         let directory = LogDirectory::open(Arc::new(RealFs::new()), temporary.path()).unwrap();
         let properties = MetaProperties {
@@ -115,21 +116,23 @@ impl TestBroker {
         let link = Arc::new(controller.clone());
         let replicas = ReplicaManager::open(replicas, vec![directory], link, tokio()).unwrap();
         let create_topics = topic_creator(controller.clone(), config.authorizer.clone(), metadata.clone());
-        let share_states = ShareStateService::new(&config, replicas.clone(), peers.clone(), tokio());
+        let share_states = ShareStateService::new(&config, &services, replicas.clone(), peers.clone(), tokio());
         let dead_letters = DeadLetterTopics::new(&config, peers.clone(), create_topics.clone());
         let coordinator =
-            CoordinatorService::new(&config, replicas.clone(), create_topics, share_states.clone(), tokio());
-        let producer_ids = Arc::new(ProducerIds::new(controller.clone(), config.conditions.clone()));
+            CoordinatorService::new(&config, &services, replicas.clone(), create_topics, share_states.clone(), tokio());
+        let producer_ids = Arc::new(ProducerIds::new(controller.clone(), services.conditions.clone()));
         let (groups, ids) = (coordinator.clone(), counted_producer_ids());
-        let links = super::link_service(&config, &metadata, &replicas, &controller, peers.clone());
-        let transactions = TransactionService::new(&config, replicas.clone(), peers.clone(), groups, ids, tokio());
-        let share = ShareService::new(&config, replicas.clone(), share_states.clone(), dead_letters, tokio());
+        let links = super::link_service(&config, &services, &metadata, &replicas, &controller, peers.clone());
+        let transactions =
+            TransactionService::new(&config, &services, replicas.clone(), peers.clone(), groups, ids, tokio());
+        let share =
+            ShareService::new(&config, &services, replicas.clone(), share_states.clone(), dead_letters, tokio());
         let (config, create_topic) = (Arc::new(config), super::own_topic_creator(&controller));
         let quotas = Arc::new(ClientQuotas::new(metadata.clone(), config.quota_window));
         let state = Arc::new(BrokerState {
             lag_memory: crate::lag::LagMemory::default(),
             schemas: crate::schemas::SchemaService::new(
-                &config,
+                (&config, &services),
                 &metadata,
                 &replicas,
                 &controller,
@@ -150,6 +153,7 @@ impl TestBroker {
             responses: raftsman_net::ResponseBudget::new(config.memory.responses),
             quotas,
             config,
+            services,
             broker_status,
             metadata,
             producer_ids,

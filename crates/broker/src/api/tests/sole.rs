@@ -66,7 +66,7 @@ impl SoleBroker {
         self.image.version += 1;
         let (before, after) = (self.broker.state.metadata.load(), Arc::new(self.image.clone()));
         let (delta, state) = (MetadataDelta::between(&before, &after), &self.broker.state);
-        state.config.budgets.configure(&state.config, &after);
+        state.services.budgets.configure(&state.config, &after);
         state.replicas.publish(&delta, &after);
         state.coordinator.publish(&delta, &after);
         state.transactions.publish(&delta, &after);

@@ -20,6 +20,8 @@ const FORWARDING_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 const ERROR_LIFETIME: Duration = Duration::from_secs(6);
 /// A multiple of the default heartbeat interval, so that pings go out when the thread is awake anyway.
 const PING_INTERVAL: Duration = Duration::from_millis(400);
+// A healthy connection must never seem silent.
+const _: () = assert!(2 * PING_INTERVAL.as_millis() < super::timers::MIN_SILENCE_LIMIT.as_millis());
 
 /// What a connection to a controller is used for. Each purpose has its own TCP connection, so that
 /// a large snapshot never delays a heartbeat.

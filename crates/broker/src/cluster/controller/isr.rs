@@ -11,6 +11,8 @@ use raftsman_replica_manager::{BoxFuture, ControllerLink, IsrChange, IsrChangeFa
 
 /// The timeout of AlterPartition and AlterRemoteLogs requests, including the search for the active controller.
 const TIMEOUT: Duration = Duration::from_secs(4);
+// A leader counts on a proposed ISR for as long as its request can still be applied.
+const _: () = assert!(TIMEOUT.as_millis() < raftsman_replica_manager::ISR_REQUEST_LIFETIME.as_millis());
 
 impl ControllerLink for ControllerClient {
     fn alter_partition(

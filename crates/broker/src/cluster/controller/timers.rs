@@ -11,7 +11,7 @@ pub(super) const MIN_BACKOFF: Duration = Duration::from_millis(30);
 const MAX_BACKOFF: Duration = Duration::from_millis(300);
 const BACKOFF_PER_BROKER: Duration = Duration::from_millis(5);
 const OVERDUE_FAILOVER: Duration = Duration::from_secs(3);
-const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
+pub(super) const MIN_SILENCE_LIMIT: Duration = Duration::from_secs(1);
 const MAX_SILENCE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The minimum backoff after no controller has been active for `outage`. The backoff grows with the number of brokers,

@@ -121,7 +121,7 @@ impl CoordinatorLog for FakeLog {
             log_start_offset: 0,
             leader_epoch: inner.leader_epoch,
             duplicate: false,
-            needs_flush: false,
+            awaits_flush: false,
         })
     }
 

@@ -37,10 +37,7 @@ async fn ask(runtime: &Runtime<Errands>, name: &str, request: &Request) -> Optio
     let request_context = RequestContext { version: 0, client_id: "c".into(), ..RequestContext::this_broker() };
     loop {
         let asked = runtime.driver_of(name).unwrap().ask(&request_context, request);
-        let response = match asked {
-            Ok(response) => response,
-            Err(receiver) => runtime.await_response(None, receiver).await,
-        };
+        let response = runtime.await_response(None, asked).await;
         match response {
             Ok(result) => return result,
             Err(ErrorCode::CoordinatorLoadInProgress) => raftsman_env::task::yield_now().await,
@@ -144,8 +141,12 @@ async fn a_panic_is_survived_only_in_a_request_that_reads() {
     while driver.is_loading() {
         raftsman_env::task::yield_now().await;
     }
-    let responses = [Probing::PanicWhileReading, Probing::Read, Probing::Write]
-        .map(|request| driver.ask(&RequestContext::this_broker(), &request).unwrap());
+    let responses = [Probing::PanicWhileReading, Probing::Read, Probing::Write].map(|request| {
+        match driver.ask(&RequestContext::this_broker(), &request) {
+            crate::coordinator::shard_driver::Response::Ready(reply) => reply,
+            crate::coordinator::shard_driver::Response::Deferred(_) => panic!("the response is deferred"),
+        }
+    });
     assert_eq!(responses, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
     runtime.shutdown();
 }

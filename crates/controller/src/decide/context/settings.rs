@@ -3,6 +3,7 @@ use std::time::Duration;
 use raftsman_metadata::{NodeLimits, ScramUsers, StaticSettings};
 use raftsman_quota::Window;
 use raftsman_sasl::TokenKey;
+use raftsman_settings::{NodeSettings, default_from_settings, node};
 
 /// The cluster-wide settings from the controller's server.properties. Dynamic settings take precedence.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,25 +35,37 @@ pub struct ClusterSettings {
     pub file: StaticSettings,
 }
 
-impl Default for ClusterSettings {
-    fn default() -> ClusterSettings {
-        ClusterSettings {
-            num_partitions: 1,
+impl ClusterSettings {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S) -> Result<ClusterSettings, S::Error> {
+        let window = [node::CONTROLLER_QUOTA_WINDOW_NUM, node::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS];
+        Ok(ClusterSettings {
+            num_partitions: settings.number(node::NUM_PARTITIONS)?,
+            unclean_leader_election: settings.flag(node::UNCLEAN_LEADER_ELECTION_ENABLE),
+            auto_leader_rebalance: settings.flag(node::AUTO_LEADER_REBALANCE_ENABLE),
+            leader_rebalance_delay: Duration::from_secs(
+                settings.number(node::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS)?,
+            ),
+            delete_topic: settings.flag(node::DELETE_TOPIC_ENABLE),
+            deleted_topic_retention_ms: settings.number(node::DELETED_TOPIC_RETENTION_MS)?,
+            quota_window: Window::from_settings(settings, window)?,
+            tokens: TokenSettings {
+                key: None,
+                max_lifetime_ms: settings.number(node::DELEGATION_TOKEN_MAX_LIFETIME_MS)?,
+                expiry_time_ms: settings.number(node::DELEGATION_TOKEN_EXPIRY_TIME_MS)?,
+                expiry_check_interval: settings.interval(node::DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS),
+            },
             default_replication_factor: None,
-            unclean_leader_election: false,
-            auto_leader_rebalance: true,
-            leader_rebalance_delay: Duration::from_secs(10),
-            delete_topic: true,
             is_case_insensitive: false,
-            deleted_topic_retention_ms: 3_600_000,
-            quota_window: Window::default(),
             initial_users: ScramUsers::new(),
-            tokens: TokenSettings::default(),
             limits: NodeLimits::default(),
             file: StaticSettings::new(),
-        }
+        })
     }
 }
+
+default_from_settings!(ClusterSettings);
 
 /// The settings `delegation.token.*`.
 #[derive(Debug, Clone, PartialEq)]
@@ -63,15 +76,4 @@ pub struct TokenSettings {
     /// How long a token is valid after it was issued or renewed.
     pub expiry_time_ms: i64,
     pub expiry_check_interval: Duration,
-}
-
-impl Default for TokenSettings {
-    fn default() -> TokenSettings {
-        TokenSettings {
-            key: None,
-            max_lifetime_ms: 604_800_000,
-            expiry_time_ms: 86_400_000,
-            expiry_check_interval: Duration::from_secs(3600),
-        }
-    }
 }

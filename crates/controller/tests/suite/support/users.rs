@@ -13,7 +13,7 @@ use raftsman_sasl::TokenKey;
 /// Returns settings that enable delegation tokens, with an expiry time of 100 ms and a maximum lifetime of 1,000 ms.
 pub fn with_tokens() -> ClusterSettings {
     let key = Some(TokenKey::new("key"));
-    let tokens = TokenSettings { key, max_lifetime_ms: 1000, expiry_time_ms: 100, ..Default::default() };
+    let tokens = TokenSettings { key, max_lifetime_ms: 1000, expiry_time_ms: 100, ..ClusterSettings::default().tokens };
     ClusterSettings { tokens, ..Default::default() }
 }
 

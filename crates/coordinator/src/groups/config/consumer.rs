@@ -1,12 +1,12 @@
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::{group, node};
+use raftsman_settings::{NodeSettings, default_from_settings, group, node};
 use raftsman_types::BrokerId;
 
 use super::Bounded;
 
-/// Settings of consumer groups. Each field names its key in `server.properties`; the defaults are Kafka's.
+/// Settings of consumer groups. Each field names its key in `server.properties`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ConsumerGroupConfig {
     /// This broker's id, used to look up the dynamic broker settings that override these defaults.
@@ -27,20 +27,46 @@ pub struct ConsumerGroupConfig {
     pub allows_downgrade: bool,
 }
 
-impl Default for ConsumerGroupConfig {
-    fn default() -> ConsumerGroupConfig {
-        ConsumerGroupConfig {
-            broker: BrokerId::NONE,
-            session_timeout: Bounded { default_ms: 45_000, min_ms: 45_000, max_ms: 60_000 },
-            heartbeat_interval: Bounded { default_ms: 5_000, min_ms: 5_000, max_ms: 15_000 },
-            assignment_interval: Bounded { default_ms: 1_000, min_ms: 0, max_ms: 15_000 },
-            max_size: i32::MAX as usize,
-            assignors: Assignor::ALL.to_vec(),
-            allows_upgrade: true,
-            allows_downgrade: true,
-        }
+impl ConsumerGroupConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, broker: BrokerId) -> Result<ConsumerGroupConfig, S::Error> {
+        let policy = settings.get(node::GROUP_CONSUMER_MIGRATION_POLICY).unwrap_or_default().to_ascii_lowercase();
+        Ok(ConsumerGroupConfig {
+            broker,
+            session_timeout: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_CONSUMER_SESSION_TIMEOUT_MS,
+                    node::GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS,
+                    node::GROUP_CONSUMER_MAX_SESSION_TIMEOUT_MS,
+                ],
+            )?,
+            heartbeat_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_CONSUMER_MAX_HEARTBEAT_INTERVAL_MS,
+                ],
+            )?,
+            assignment_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS,
+                ],
+            )?,
+            max_size: settings.number(node::GROUP_CONSUMER_MAX_SIZE)?,
+            assignors: Assignor::configured(settings),
+            allows_upgrade: matches!(policy.as_str(), "upgrade" | "bidirectional"),
+            allows_downgrade: matches!(policy.as_str(), "downgrade" | "bidirectional"),
+        })
     }
 }
+
+default_from_settings!(ConsumerGroupConfig, BrokerId::NONE);
 
 impl ConsumerGroupConfig {
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {
@@ -76,6 +102,24 @@ impl Assignor {
 
     pub fn from_name(name: &str) -> Option<Assignor> {
         Assignor::ALL.iter().find(|assignor| assignor.name() == name).copied()
+    }
+
+    /// Parses an element of `group.consumer.assignors`: a short name or Kafka's class name.
+    pub fn from_setting(name: &str) -> Option<Assignor> {
+        let short = name.strip_prefix("org.apache.kafka.coordinator.group.assignor.").unwrap_or(name);
+        Assignor::from_name(&short.strip_suffix("Assignor").unwrap_or(short).to_ascii_lowercase())
+    }
+
+    /// The known assignors in `group.consumer.assignors`, or all if it names none.
+    fn configured(settings: &impl NodeSettings) -> Vec<Assignor> {
+        let names = settings.get(node::GROUP_CONSUMER_ASSIGNORS).unwrap_or_default();
+        let mut assignors = Vec::new();
+        for assignor in names.iter().filter_map(|name| Assignor::from_setting(name)) {
+            if !assignors.contains(&assignor) {
+                assignors.push(assignor);
+            }
+        }
+        if assignors.is_empty() { Assignor::ALL.to_vec() } else { assignors }
     }
 
     /// The assignor's name, as used in settings and requests.

@@ -5,7 +5,7 @@ mod streams;
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::{OfGroup, Setting};
+use raftsman_settings::{NodeSettings, OfGroup, Setting, default_from_settings, node};
 use raftsman_types::BrokerId;
 
 pub use self::consumer::{Assignor, ConsumerGroupConfig};
@@ -13,7 +13,7 @@ pub use self::share::ShareGroupConfig;
 pub(super) use self::streams::Standbys;
 pub use self::streams::StreamsGroupConfig;
 
-/// Settings of groups. Each field names its key in `server.properties`; the defaults are Kafka's.
+/// Settings of groups. Each field names its key in `server.properties`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CoordinatorConfig {
     /// `group.initial.rebalance.delay.ms`: how long the first members of an empty group wait for more (KIP-134).
@@ -36,22 +36,27 @@ pub struct CoordinatorConfig {
     pub streams: StreamsGroupConfig,
 }
 
-impl Default for CoordinatorConfig {
-    fn default() -> CoordinatorConfig {
-        CoordinatorConfig {
-            initial_rebalance_delay: Duration::from_secs(3),
-            min_session_timeout_ms: 6_000,
-            max_session_timeout_ms: 1_800_000,
-            max_size: i32::MAX as usize,
-            offset_metadata_max_bytes: 4_096,
-            offsets_retention_ms: 10_080 * 60_000,
-            offsets_retention_check_interval: Duration::from_secs(600),
-            consumer: ConsumerGroupConfig::default(),
-            share: ShareGroupConfig::default(),
-            streams: StreamsGroupConfig::default(),
-        }
+impl CoordinatorConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, broker: BrokerId) -> Result<CoordinatorConfig, S::Error> {
+        let retention_minutes: i64 = settings.number(node::OFFSETS_RETENTION_MINUTES)?;
+        Ok(CoordinatorConfig {
+            initial_rebalance_delay: settings.millis(node::GROUP_INITIAL_REBALANCE_DELAY_MS)?,
+            min_session_timeout_ms: settings.number(node::GROUP_MIN_SESSION_TIMEOUT_MS)?,
+            max_session_timeout_ms: settings.number(node::GROUP_MAX_SESSION_TIMEOUT_MS)?,
+            max_size: settings.number(node::GROUP_MAX_SIZE)?,
+            offset_metadata_max_bytes: settings.number(node::OFFSET_METADATA_MAX_BYTES)?,
+            offsets_retention_ms: retention_minutes * 60_000,
+            offsets_retention_check_interval: settings.millis(node::OFFSETS_RETENTION_CHECK_INTERVAL_MS)?,
+            consumer: ConsumerGroupConfig::from_settings(settings, broker)?,
+            share: ShareGroupConfig::from_settings(settings, broker)?,
+            streams: StreamsGroupConfig::from_settings(settings, broker)?,
+        })
     }
 }
+
+default_from_settings!(CoordinatorConfig, BrokerId::NONE);
 
 /// A duration setting with a broker-wide default, and the bounds within which a group's config may override it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +67,19 @@ pub struct Bounded {
 }
 
 impl Bounded {
+    /// Reads a duration with its lower and upper bound. Bounds that exclude the duration are widened.
+    ///
+    /// # Errors
+    /// A value is negative.
+    pub fn from_settings<S: NodeSettings>(
+        settings: &S,
+        [default, min, max]: [Setting<i32>; 3],
+    ) -> Result<Bounded, S::Error> {
+        let default_ms = settings.number(default)?;
+        let min_ms = u64::min(default_ms, settings.number(min)?);
+        Ok(Bounded { default_ms, min_ms, max_ms: u64::max(default_ms, settings.number(max)?) })
+    }
+
     /// Returns a copy whose default is the dynamic value of `setting` for this broker or the cluster, if there is one.
     /// The value is clamped to the bounds.
     pub fn changed(self, image: &MetadataImage, broker: BrokerId, setting: Setting<i32>) -> Bounded {

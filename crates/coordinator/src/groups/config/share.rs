@@ -1,12 +1,12 @@
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::{group, node};
+use raftsman_settings::{NodeSettings, default_from_settings, group, node};
 use raftsman_types::BrokerId;
 
 use super::Bounded;
 
-/// Settings of share groups. Each field names its key in `server.properties`; the defaults are Kafka's.
+/// Settings of share groups. Each field names its key in `server.properties`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShareGroupConfig {
     /// This broker's id, used to look up the dynamic broker settings that override these defaults.
@@ -21,17 +21,42 @@ pub struct ShareGroupConfig {
     pub max_size: usize,
 }
 
-impl Default for ShareGroupConfig {
-    fn default() -> ShareGroupConfig {
-        ShareGroupConfig {
-            broker: BrokerId::NONE,
-            session_timeout: Bounded { default_ms: 45_000, min_ms: 45_000, max_ms: 60_000 },
-            heartbeat_interval: Bounded { default_ms: 5_000, min_ms: 5_000, max_ms: 15_000 },
-            assignment_interval: Bounded { default_ms: 1_000, min_ms: 0, max_ms: 15_000 },
-            max_size: 200,
-        }
+impl ShareGroupConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, broker: BrokerId) -> Result<ShareGroupConfig, S::Error> {
+        Ok(ShareGroupConfig {
+            broker,
+            session_timeout: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_SESSION_TIMEOUT_MS,
+                    node::GROUP_SHARE_MIN_SESSION_TIMEOUT_MS,
+                    node::GROUP_SHARE_MAX_SESSION_TIMEOUT_MS,
+                ],
+            )?,
+            heartbeat_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS,
+                ],
+            )?,
+            assignment_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS,
+                ],
+            )?,
+            max_size: settings.number(node::GROUP_SHARE_MAX_SIZE)?,
+        })
     }
 }
+
+default_from_settings!(ShareGroupConfig, BrokerId::NONE);
 
 impl ShareGroupConfig {
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
 use raftsman_metadata::MetadataImage;
-use raftsman_settings::{OfGroup, Setting, group, node};
+use raftsman_settings::{NodeSettings, OfGroup, Setting, default_from_settings, group, node};
 use raftsman_types::BrokerId;
 
 use super::Bounded;
 
-/// Settings of streams groups. Each field names its key in `server.properties`; the defaults are Kafka's.
+/// Settings of streams groups. Each field names its key in `server.properties`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StreamsGroupConfig {
     /// This broker's id, used to look up the dynamic broker settings that override these defaults.
@@ -45,25 +45,58 @@ pub(crate) struct Standbys {
     pub spread_over: Vec<String>,
 }
 
-impl Default for StreamsGroupConfig {
-    fn default() -> StreamsGroupConfig {
-        StreamsGroupConfig {
-            broker: BrokerId::NONE,
-            session_timeout: Bounded { default_ms: 45_000, min_ms: 45_000, max_ms: 60_000 },
-            heartbeat_interval: Bounded { default_ms: 5_000, min_ms: 5_000, max_ms: 15_000 },
-            assignment_interval: Bounded { default_ms: 1_000, min_ms: 0, max_ms: 15_000 },
-            initial_rebalance_delay: Bounded { default_ms: 3_000, min_ms: 0, max_ms: u64::MAX },
-            standby_replicas: 0,
-            rack_aware_tags: Vec::new(),
-            max_standby_replicas: 2,
-            warmup_replicas: 2,
-            max_warmup_replicas: 20,
-            acceptable_recovery_lag: 10_000,
-            task_offset_interval: Bounded { default_ms: 60_000, min_ms: 15_000, max_ms: u64::MAX },
-            max_size: i32::MAX as usize,
-        }
+impl StreamsGroupConfig {
+    /// # Errors
+    /// A value does not fit its field.
+    pub fn from_settings<S: NodeSettings>(settings: &S, broker: BrokerId) -> Result<StreamsGroupConfig, S::Error> {
+        Ok(StreamsGroupConfig {
+            broker,
+            session_timeout: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_STREAMS_SESSION_TIMEOUT_MS,
+                    node::GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS,
+                    node::GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS,
+                ],
+            )?,
+            heartbeat_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_STREAMS_MIN_HEARTBEAT_INTERVAL_MS,
+                    node::GROUP_STREAMS_MAX_HEARTBEAT_INTERVAL_MS,
+                ],
+            )?,
+            assignment_interval: Bounded::from_settings(
+                settings,
+                [
+                    node::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS,
+                    node::GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS,
+                ],
+            )?,
+            initial_rebalance_delay: Bounded {
+                default_ms: settings.number(node::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS)?,
+                min_ms: 0,
+                max_ms: u64::MAX,
+            },
+            standby_replicas: settings.number(node::GROUP_STREAMS_NUM_STANDBY_REPLICAS)?,
+            rack_aware_tags: settings.get(node::GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS).unwrap_or_default(),
+            max_standby_replicas: settings.number(node::GROUP_STREAMS_MAX_STANDBY_REPLICAS)?,
+            warmup_replicas: settings.number(node::GROUP_STREAMS_NUM_WARMUP_REPLICAS)?,
+            max_warmup_replicas: settings.number(node::GROUP_STREAMS_MAX_WARMUP_REPLICAS)?,
+            acceptable_recovery_lag: settings.number(node::GROUP_STREAMS_ACCEPTABLE_RECOVERY_LAG)?,
+            task_offset_interval: Bounded {
+                default_ms: settings.number(node::GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS)?,
+                min_ms: settings.number(node::GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS)?,
+                max_ms: u64::MAX,
+            },
+            max_size: settings.number(node::GROUP_STREAMS_MAX_SIZE)?,
+        })
     }
 }
+
+default_from_settings!(StreamsGroupConfig, BrokerId::NONE);
 
 impl StreamsGroupConfig {
     pub(crate) fn session_timeout(&self, image: &MetadataImage, group_id: &str) -> Duration {

@@ -8,7 +8,7 @@ use raftsman_protocol::messages::offset_delete::{
 };
 use raftsman_types::ErrorCode;
 
-use super::topics::is_recoverable;
+use super::topics::{is_recoverable, offset_tombstone};
 use super::{Outcome, pending_offsets, pending_offsets_of};
 use crate::groups::consumer::Draft;
 use crate::groups::{Record, RecordKey, Stored, StoredGroup, streams};
@@ -105,10 +105,6 @@ pub(crate) fn decide_delete_topics(
 /// Whether an offset was committed for this topic id, or without a topic id.
 fn belongs_to(offset: &OffsetCommitValue, topic: &DeletedTopic) -> bool {
     offset.topic_id.is_zero() || offset.topic_id == topic.id
-}
-
-pub(super) fn offset_tombstone(group: &Str, topic: &Str, partition: i32) -> Record {
-    Record::Offset { group: group.clone(), topic: topic.clone(), partition, value: None }
 }
 
 /// Returns tombstones for all of a group's records except its offsets.

@@ -4,7 +4,8 @@ use raftsman_protocol::Str;
 use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_types::WallTime;
 
-use super::delete::{group_tombstones, offset_tombstone};
+use super::delete::group_tombstones;
+use super::topics::offset_tombstone;
 use crate::groups::{Record, StoredGroup};
 
 /// When the retention of a group's offsets starts (KIP-211, KIP-496).

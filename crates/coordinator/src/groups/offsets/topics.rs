@@ -12,7 +12,6 @@ use raftsman_protocol::messages::offset_commit_record::OffsetCommitValue;
 use raftsman_protocol::redrive::JOURNAL_SUFFIX;
 use raftsman_types::{TopicId, Uuid, WallTime};
 
-use super::delete::offset_tombstone;
 use super::pending_offsets_of;
 use crate::groups::{Record, Stored};
 use crate::runtime::may_write_tags;
@@ -209,4 +208,8 @@ impl<'a> Draft<'a> {
 pub(crate) fn began_empty(image: &MetadataImage, topic: &TopicImage) -> bool {
     let is_restored = image.remote_logs_of(topic.id).any(|(_, log)| log.usage != RemoteLogUse::Backup);
     !is_restored && !image.undeleted.contains_key(&topic.id) && !image.mirrors.contains_key(&topic.id)
+}
+
+pub(super) fn offset_tombstone(group: &Str, topic: &Str, partition: i32) -> Record {
+    Record::Offset { group: group.clone(), topic: topic.clone(), partition, value: None }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use raftsman_coordinator::runtime::{TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::{
     AddPartitions, Call, CallResult, Filter, Markers, Partition, Record, Reply, Request, Status, TopicIds, Transaction,
-    Transactions, TransactionsConfig,
+    TransactionCoordinatorConfig, Transactions,
 };
 use raftsman_metadata::{MetadataImage, MetadataRecord};
 use raftsman_protocol::Str;
@@ -21,10 +21,10 @@ use super::story::{Scripted, code};
 use super::{BenchOf, RequestOutcomeOf, SeenOf};
 
 impl Scripted for Transactions {
-    fn config(line: Option<&Line>) -> TransactionsConfig {
-        let plain = TransactionsConfig::default();
+    fn config(line: Option<&Line>) -> TransactionCoordinatorConfig {
+        let plain = TransactionCoordinatorConfig::default();
         let Some(line) = line else { return plain };
-        TransactionsConfig {
+        TransactionCoordinatorConfig {
             max_timeout_ms: line.number("max-timeout", plain.max_timeout_ms),
             id_expiration_ms: line.number("id-expiration", plain.id_expiration_ms),
             ..plain

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use raftsman_coordinator::runtime::{RequestId, TransactionEnd, TransactionalProducer};
 use raftsman_coordinator::transactions::{
-    Call, CallResult, Record, Reply, Request, Status, Transaction, Transactions, TransactionsConfig,
+    Call, CallResult, Record, Reply, Request, Status, Transaction, TransactionCoordinatorConfig, Transactions,
 };
 use raftsman_protocol::Str;
 use raftsman_types::{ErrorCode, ProducerId};
@@ -17,8 +17,8 @@ use crate::harness::{BenchOf, RequestOutcomeOf, SeenOf};
 impl TestedMachine for Transactions {
     type Witness = Rules;
 
-    fn config() -> TransactionsConfig {
-        TransactionsConfig::default()
+    fn config() -> TransactionCoordinatorConfig {
+        TransactionCoordinatorConfig::default()
     }
 
     fn requests() -> BoxedStrategy<(i16, Request)> {

@@ -20,7 +20,7 @@ use crate::partition::Partition;
 const KEPT_UNREAD: Duration = Duration::from_secs(5);
 pub(super) const KEPT_IN_USE: Duration = Duration::from_secs(1);
 /// A queued download is dropped unless it is requested again within this time.
-const QUEUED_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const QUEUED_LOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_WAITING: usize = 20_000;
 /// The minimum cache space that a download reserves. This bounds the number of concurrent small downloads.
 const MIN_LOAD_BYTES: usize = 64 << 10;

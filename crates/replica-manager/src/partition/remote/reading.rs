@@ -24,6 +24,8 @@ const FAILURE_PAUSE: Duration = Duration::from_millis(500);
 /// How often a lookup that waits for an object repeats its download request. A queued download expires unless it is
 /// requested again.
 const ASK_AGAIN: Duration = Duration::from_secs(1);
+// Otherwise a waiting lookup would lose its place in the queue.
+const _: () = assert!(ASK_AGAIN.as_millis() < super::cache::QUEUED_LOAD_TIMEOUT.as_millis());
 
 impl Tiering<'_> {
     /// Adds records below `local_start` to `fetched` from the object storage cache. On a cache

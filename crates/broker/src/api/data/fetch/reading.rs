@@ -377,7 +377,7 @@ impl Reader<'_> {
         let headroom = self.pinned_parts * HEADROOM_PER_PINNED_PART;
         self.params.allows_zero_copy
             && !state.responses.is_scarce()
-            && state.config.zero_copy.pinned_bytes() + headroom < state.config.memory.pinned_pages
+            && state.services.zero_copy.pinned_bytes() + headroom < state.config.memory.pinned_pages
     }
 }
 

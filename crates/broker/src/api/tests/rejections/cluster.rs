@@ -12,7 +12,7 @@ use crate::api::controllers::{ControllerApis, ControllerNode};
 #[tokio::test]
 pub(super) async fn cluster() {
     let sole = coordinator();
-    let conditions = &sole.broker.state.config.conditions;
+    let conditions = &sole.broker.state.services.conditions;
     conditions.raise("", Condition::new(&NO_WORKERS, "queue").naming_topic(TOPIC).naming_group(GROUP));
     conditions.raise("", Condition::new(&SETTING_IGNORED, "value"));
     table! { &sole.broker;
@@ -96,7 +96,11 @@ async fn only_the_address_of_the_registry_needs_no_permission() {
 #[tokio::test]
 pub(super) async fn at_a_controller() {
     let broker = coordinator().broker;
-    let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
+    let node = ControllerNode::new(
+        (*broker.state.config).clone(),
+        broker.state.services.clone(),
+        broker.state.metadata.clone(),
+    );
     let address = "127.0.0.1:5000".parse().unwrap();
     let peer = Peer::new("CONTROLLER".into(), address, address.ip(), Instant::now());
     *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));

@@ -75,7 +75,11 @@ pub(super) async fn walk(steps: &[Step]) {
     let before = state_of(broker).await;
     let mut failures = walk_listener(broker, registry::APIS, steps).await;
     failures.extend(walk_grpc(broker).await);
-    let node = ControllerNode::new((*broker.state.config).clone(), broker.state.metadata.clone());
+    let node = ControllerNode::new(
+        (*broker.state.config).clone(),
+        broker.state.services.clone(),
+        broker.state.metadata.clone(),
+    );
     let address = "127.0.0.1:5000".parse().unwrap();
     let peer = Peer::new("CONTROLLER".into(), address, address.ip(), Instant::now());
     *broker.client.lock() = ControllerApis::new(Arc::new(node)).connected(&Arc::new(peer));
@@ -146,5 +150,5 @@ async fn state_of(broker: &TestBroker) -> String {
     };
     let logs: Vec<_> = state.metadata.load().topics.keys().copied().map(log).collect();
     let groups = state.coordinator.list_groups(&RequestContext::this_broker()).await;
-    format!("{logs:?} {groups:?} {:?} {:?}", state.config.loggers.levels(), state.fetch_sessions.size())
+    format!("{logs:?} {groups:?} {:?} {:?}", state.services.loggers.levels(), state.fetch_sessions.size())
 }
