@@ -49,9 +49,9 @@ struct Layout {
 /// may name the columns, and extra columns may follow the offset.
 fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     let text = text.replace("\r\n", "\n");
-    let count = |separator: &u8| text.bytes().filter(|byte| byte == separator).count();
-    let separator = SEPARATORS.into_iter().max_by_key(count).unwrap_or(b',');
     let lines = text.split(['\n', '\r']).zip(1..);
+    let full_rows = |separator: &u8| lines.clone().filter(|(line, _)| cells(line, *separator).len() >= 3).count();
+    let separator = SEPARATORS.into_iter().max_by_key(full_rows).unwrap_or(b',');
     let rows = lines.map(|(line, number)| Row { number, line, cells: cells(line, separator) });
     let rows = Vec::from_iter(rows.filter(|row| !row.cells.is_empty()));
     let (layout, rows) = layout(&rows, groups)?;
@@ -82,23 +82,19 @@ fn cells(line: &str, separator: u8) -> Vec<String> {
     let reader = csv::ReaderBuilder::new().has_headers(false).delimiter(separator).from_reader(line.as_bytes());
     // One line of UTF-8 in memory has no errors.
     let record = reader.into_records().flatten().next().unwrap_or_default();
-    let mut cells = Vec::from_iter(record.iter().map(|cell| cell.trim().to_owned()));
+    let mut cells = Vec::from_iter(record.iter().map(|cell| cell.trim().trim_matches(['"', '\'']).to_owned()));
     while cells.pop_if(|cell| cell.is_empty()).is_some() {}
     cells
 }
 
 /// Returns the layout, and the rows below the header.
 fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<'a>]), String> {
-    if let [first, rest @ ..] = rows {
-        let columns = COLUMNS.map(|name| first.cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
+    let header = rows.first().filter(|first| first.cells.iter().all(|cell| whole(cell).is_none()));
+    let rows = &rows[usize::from(header.is_some())..];
+    if let Some(Row { cells, .. }) = header {
+        let columns = COLUMNS.map(|name| cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
         if columns[1..].iter().all(Option::is_some) {
-            return Ok((Layout { columns, width: first.cells.len() }, rest));
-        }
-        if first.cells.iter().filter_map(|cell| whole(cell)).count() < 2 {
-            let Row { number, line, .. } = first;
-            return Err(format!(
-                "line {number}: {EXPECTED}, or a header with these names; remove any title or `sep=` line, got {line:?}"
-            ));
+            return Ok((Layout { columns, width: cells.len() }, rows));
         }
     }
     let names_group = |row: &Row| match row.cells.as_slice() {
@@ -107,9 +103,15 @@ fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<
         }
         _ => false,
     };
-    match rows.iter().any(names_group) {
-        true => Ok((Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 }, rows)),
-        false => Ok((Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 }, rows)),
+    let layout = match rows.iter().any(names_group) {
+        true => Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 },
+        false => Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 },
+    };
+    match header.filter(|header| header.cells.len() != layout.width) {
+        Some(Row { number, line, .. }) => Err(format!(
+            "line {number}: {EXPECTED}, or a header with these names; remove any title or `sep=` line, got {line:?}"
+        )),
+        None => Ok((layout, rows)),
     }
 }
 
@@ -150,7 +152,9 @@ mod tests {
             "topic,partition,offset,lag\na,0,5,100\nb,1,1500,0",
             "a,0,5,\"checked, twice\"\nb,1,1500",
             ",topic,partition,offset\n,a,0,5\n,b,1,1500",
+            "Thema;Partition;Position\na;0;5\nb;1;1500",
             "a,0,5,17\nb,1,1500,180",
+            "'a', 0, \"5\",\"x;y;z;w;v;u;t;s\"\nb,1,1500",
         ] {
             assert_eq!(read(text).as_deref(), Ok(":a-0=5 :b-1=1500"), "{text:?}");
         }
@@ -166,9 +170,7 @@ mod tests {
             let error = read(&format!("a,0,5\r\n{line}")).unwrap_err();
             assert!(error.starts_with("line 2: "), "{line:?}: {error}");
         }
-        for first in
-            ["a 0 5", "Offsets, as of May 2026", "sep=,", "Thema,Partition,Position", "topic,partition,lag,new offset"]
-        {
+        for first in ["a 0 5", "Offsets, as of May 2026", "sep=,", "topic,partition,lag,new offset"] {
             assert!(read(&format!("{first}\na,1,7,1500")).unwrap_err().starts_with("line 1: "), "{first}");
         }
         assert!(read("a,0,x\na,1,5").unwrap_err().starts_with("line 1: "), "no title");

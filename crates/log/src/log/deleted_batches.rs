@@ -12,8 +12,6 @@ use super::partition_files::read_snapshot;
 use crate::error::StorageError;
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 
-/// The search for a transaction's first remaining batch holds the log's lock, so it ends after this many reads.
-const MAX_SEARCH_READS: usize = 64;
 const SEARCH_READ_BYTES: usize = 1 << 20;
 
 impl Log {
@@ -29,12 +27,22 @@ impl Log {
         }
     }
 
-    /// Returns an offset below which the log has no batch of the producer. That is the producer's first batch, unless
-    /// the search reaches its limit or cannot read a batch. The next consumer reports such a batch.
+    /// Returns the offset of the producer's first batch, or of an earlier batch that cannot be read. The next consumer
+    /// reports that one. The snapshots at the ends of the segments limit the search to about one segment.
     fn search_batch_of(&self, producer_id: ProducerId) -> Offset {
-        let mut from = self.log_start_offset;
-        for _ in 0..MAX_SEARCH_READS {
+        let start = self.log_start_offset;
+        let has_none_below = |end: &Offset| {
+            let snapshot = read_snapshot(&self.storage, *end).ok().flatten();
+            let producer = snapshot.and_then(|snapshot| snapshot.in_transactions().get(producer_id));
+            producer.and_then(|it| it.last_data_offset()).is_some_and(|last| last < start)
+        };
+        let ends = self.segments.iter().map(|segment| segment.base_offset).filter(|base| *base > start);
+        let mut from = ends.take_while(has_none_below).last().unwrap_or(start);
+        while from < self.log_end_offset {
             let Ok(read) = self.read(from, SEARCH_READ_BYTES, self.log_end_offset, true) else { break };
+            if read.is_empty() {
+                break;
+            }
             let mut batches = read.chunks.into_iter().flat_map(|chunk| split_batches(chunk, false)).flatten();
             if let Some(batch) = batches.find(|batch| batch.header().producer_id == producer_id) {
                 return batch.base_offset();

@@ -30,7 +30,7 @@ pub fn timestamp_text(timestamp_ms: i64) -> Option<String> {
 /// Parses an ISO 8601 time from 1970 on, such as `2024-05-17T08:30:00.000`, into milliseconds since 1970. The time is in
 /// UTC unless it ends with a zone like `+02:00`. A space may replace the `T`, and the time of day may be omitted.
 pub fn parse_datetime(text: &str) -> Option<i64> {
-    let (nanos, _) = moment(text).filter(|(nanos, _)| *nanos > -DAY)?;
+    let (nanos, _) = moment(text).filter(|(nanos, _)| *nanos >= 0)?;
     nanos.div_euclid(Unit::Millis as i128).try_into().ok()
 }
 

@@ -32,7 +32,12 @@ pub fn may_mean_months(text: &str) -> bool {
 
 /// Reads a duration such as `1h30m`, in either case, unless it [may mean months](may_mean_months).
 pub fn age_ms(text: &str) -> Option<i64> {
-    let text = (!may_mean_months(text) && text.contains(char::is_alphabetic)).then(|| text.to_ascii_lowercase())?;
+    // The library would read `0` without a unit, and `1 5d` as 15 days.
+    let has_units = text
+        .split_inclusive(char::is_alphabetic)
+        .all(|part| !part.trim_end_matches(char::is_alphabetic).trim().contains(char::is_whitespace))
+        && text.contains(char::is_alphabetic);
+    let text = (has_units && !may_mean_months(text)).then(|| text.to_ascii_lowercase())?;
     let age = humantime::parse_duration(&text).ok().filter(|age| age.is_zero() || age.as_millis() > 0)?;
     age.as_millis().try_into().ok()
 }

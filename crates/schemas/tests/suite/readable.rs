@@ -371,7 +371,22 @@ fn typed_dates_are_in_utc_unless_they_have_a_zone() {
     for text in ["2024-02-29T12:00:00.000", "2024-02-29T14:00:00+02:00", "2024-02-29 12:00", "2024-02-29T07:30-0430"] {
         assert_eq!(parse_datetime(text), Some(1_709_208_000_000), "{text}");
     }
-    for text in ["", "2023-02-29", "2024-01-01T25:00", "29.02.2024", "2024-01-01T10:00+2", "2024-01-01T10:00+0é0"] {
+    for text in [
+        "",
+        "1969-12-31T23:59:59.999",
+        "2023-02-29",
+        "2024-01-01T25:00",
+        "29.02.2024",
+        "2024-01-01T10:00+2",
+        "2024-01-01T10:00+0é0",
+    ] {
         assert_eq!(parse_datetime(text), None, "{text}");
     }
+}
+
+#[test]
+fn each_number_of_a_duration_needs_a_unit() {
+    use raftsman_schemas::readable::age_ms;
+    assert_eq!(["1h30m", "1 h 30 min", "1.5 Hours"].map(age_ms), [Some(5_400_000); 3]);
+    assert_eq!(["0", "1 5d", "1h 30", "3M", "500us"].map(age_ms), [None; 5]);
 }

@@ -12,10 +12,11 @@ pub fn decode(bytes: &[u8]) -> Option<String> {
     (!is_malformed && !text.contains('\0')).then(|| text.into_owned())
 }
 
-/// Like [`decode`], but also reads Latin-1, which is the encoding of Java's `.properties`.
+/// Like [`decode`], but reads each byte that is not UTF-8 as Latin-1, the encoding of Java's `.properties`. One such
+/// byte in a comment must not change a path or a password.
 pub fn decode_properties(bytes: &[u8]) -> Option<String> {
-    let is_latin1 = !bytes.contains(&0) && encoding_rs::Encoding::for_bom(bytes).is_none();
-    decode(bytes).or_else(|| is_latin1.then(|| encoding_rs::mem::decode_latin1(bytes).into_owned()))
+    let chunks = bytes.utf8_chunks().map(|it| it.valid().to_owned() + &encoding_rs::mem::decode_latin1(it.invalid()));
+    decode(bytes).or_else(|| decode(String::from_iter(chunks).as_bytes()))
 }
 
 #[cfg(test)]
@@ -42,6 +43,8 @@ mod tests {
         assert_eq!(decode(&[]).as_deref(), Some(""));
         let latin1 = Vec::from_iter(TEXT.chars().map(|character| u32::from(character) as u8));
         assert_eq!((decode(&latin1), decode_properties(&latin1).as_deref()), (None, Some(TEXT)));
+        let mixed = [TEXT.as_bytes(), b"# caf\xe9"].concat();
+        assert_eq!(decode_properties(&mixed), Some(format!("{TEXT}# café")));
     }
 
     #[test]

@@ -373,10 +373,10 @@ fn a_later_snapshot_makes_up_for_a_corrupt_one_at_the_log_start() {
 fn the_deleted_batches_of_a_transaction_do_not_hold_back_the_last_stable_offset() {
     let mut rig = Rig::new(small_segments());
     rig.append(transactional_batch(1, 0), 0);
-    rig.append_batches(5, 1);
+    rig.append_batches(100, 1);
     (1..9).for_each(|sequence| drop(rig.append(transactional_batch(1, sequence), 0)));
     rig.log.advance_log_start_offset(2, NOW).expect("advanced");
-    assert_eq!(rig.log.last_stable_offset(), 6);
+    assert_eq!(rig.log.last_stable_offset(), 101);
     rig.append(marker(1, 0, true), 0);
-    assert_eq!(rig.log.last_stable_offset_below(14), 6, "the marker is not replicated yet");
+    assert_eq!(rig.log.last_stable_offset_below(109), 101, "the marker is not replicated yet");
 }
