@@ -147,7 +147,7 @@ fn a_configuration_file_that_is_not_text_is_rejected() {
     std::fs::write(&file, b"\x1f\x8b\x08\0\0\0\0\0").expect("a file can be written");
     let (succeeded, said) = raftsman(&["server", &file]);
     assert!(!succeeded, "{said}");
-    assert_says(&said, &[&file, "not a text file", "UTF-8"]);
+    assert_says(&said, &[&file, "not text in UTF-8"]);
 }
 
 #[test]

@@ -46,7 +46,7 @@ mod tests {
     fn the_remedy_names_the_denied_resource_and_can_be_pasted() {
         let needs = [(Operation::Read, Resource::Topic("orders")), (Operation::Read, Resource::Group("it's $HOME"))];
         let text = remedy("User:CN=a b", &needs, "joining: GROUP_AUTHORIZATION_FAILED");
-        assert!(text.ends_with(r"create 'User:CN=a b' --operation Read --group 'it'\''s $HOME'"), "{text}");
+        assert!(text.ends_with(r#"create 'User:CN=a b' --operation Read --group "it's "'$HOME'"#), "{text}");
         assert!(!text.contains("orders"), "{text}");
         assert_eq!(remedy("User:a", &needs, "Authorization failed.").lines().count(), 3);
     }

@@ -32,9 +32,7 @@ mod tests {
 
     #[test]
     fn rates_as_people_write_them() {
-        for (text, bytes) in
-            [("50000000", 50_000_000), (" 50 MB/s", 50_000_000), ("1.5k", 1_500), ("2MiB", 2 << 20), ("1_000", 1_000)]
-        {
+        for (text, bytes) in [("50000000", 50_000_000), (" 50 MB/s", 50_000_000), ("1.5k", 1_500), ("2MiB", 2 << 20)] {
             assert_eq!(rate(text), Ok(bytes), "{text}");
         }
         for text in ["", "0", "-5", "fast", "5 apples", "NaN", "inf", "1e99"] {

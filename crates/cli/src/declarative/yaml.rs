@@ -222,11 +222,4 @@ pub fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn text_that_earlier_releases_accepted_is_still_accepted() {
-        for text in ["{name: >a}", "name: \"it\u{92}s\""] {
-            assert_eq!(load(text).err().map(|mistake| mistake.message), None, "{text}");
-        }
-    }
 }

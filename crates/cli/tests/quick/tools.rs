@@ -90,7 +90,7 @@ fn records_and_offsets_are_shown_as_asked() {
     start(&cluster, offsets, b"").wait_for("the commit", WAIT_TIMEOUT, |said| said.contains(commit).then_some(()));
 
     let reset = "kafka-consumer-groups --group g --reset-offsets --execute --export --from-file /dev/stdin";
-    assert!(succeed(&cluster, reset, b"Offsets of g\n\nt,0,1,checked\n").contains("t,0,1"));
+    assert!(succeed(&cluster, reset, b"\nt,0,1,checked\n").contains("t,0,1"));
     for without_effect in ["other,t,0,1", "t,0,1,500", ""] {
         let (has_succeeded, said) = run(&cluster, reset, without_effect.as_bytes());
         assert!(!has_succeeded, "{without_effect}: {said}");

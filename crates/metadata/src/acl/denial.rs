@@ -105,7 +105,7 @@ mod tests {
         for (user, resource, arguments) in [
             ("ann", Resource::Topic("orders"), "User:ann --operation Describe --topic orders"),
             ("CN=a\\, b", Resource::Cluster, r"'User:CN=a\, b' --operation Describe --cluster"),
-            ("ann", Resource::Group("it's $(x)"), r"User:ann --operation Describe --group 'it'\''s $(x)'"),
+            ("ann", Resource::Group("it's $(x)"), r#"User:ann --operation Describe --group "it's "'$(x)'"#),
             ("ann", Resource::Group("--cluster"), "User:ann --operation Describe --group=--cluster"),
         ] {
             let line = line(user, resource, DenialCause::NotAllowed);

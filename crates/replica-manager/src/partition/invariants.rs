@@ -38,8 +38,10 @@ impl Invariants for ReplicaState {
         self.ensure(self.high_watermark <= self.log.log_end_offset(), "the high watermark is within the log");
         self.check_role();
         let progress = self.progress();
-        previous.inspect(|previous| self.check_progress(previous, &progress));
-        self.checked.0 = Some(Box::new(progress));
+        let mut checked = previous.unwrap_or_else(|| Box::new(progress));
+        self.check_progress(&checked, &progress);
+        *checked = progress;
+        self.checked.0 = Some(checked);
     }
 }
 

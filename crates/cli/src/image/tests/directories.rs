@@ -65,7 +65,7 @@ fn log_dirs_are_read_as_released_images_did() {
 
 #[test]
 fn an_unsafe_choice_is_rejected() {
-    let empty = "fail /tmp/kafka-logs has a node\\s data, but this node would start empty in /other:";
+    let empty = "fail /tmp/kafka-logs has a node's data, but this node would start empty in /other:";
     check(&[
         (&["kafka /tmp/kafka-logs", "KAFKA_LOG_DIRS=/other"], &[empty, "!create_mark"]),
         (&["kafka /tmp/kafka-logs", "run server --override log.dirs=/other"], &[empty]),
@@ -73,7 +73,7 @@ fn an_unsafe_choice_is_rejected() {
         (&["file /f log.dirs=${env:DIRS}", "run server /f"], &["fail log.dirs in /f has a placeholder"]),
         (
             &["volume /bitnami", "file /bitnami/.raftsman-is-on-another-volume 2c3d\n"],
-            &["fail this node\\s data is on the anonymous volume 2c3d, which"],
+            &["fail this node's data is on the anonymous volume 2c3d, which"],
         ),
     ]);
 }
@@ -92,10 +92,7 @@ fn data_that_is_not_on_the_users_volume_is_reported() {
             &[lost, "write_note /bitnami/.raftsman-is-on-another-volume 0a1b"],
         ),
         (&["volume /bitnami", "node /bitnami/kafka/raftsman", note], &["rm -f /bitnami/.raftsman-is-on", "!warn"]),
-        (
-            &["node /var/lib/kafka/raftsman-2"],
-            &["warn /var/lib/kafka/raftsman-2 has a node\\s data, which is not used"],
-        ),
+        (&["node /var/lib/kafka/raftsman-2"], &["warn /var/lib/kafka/raftsman-2 has a node's data, which is not used"]),
     ]);
 }
 

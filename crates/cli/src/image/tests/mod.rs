@@ -30,7 +30,8 @@ fn plan_of(facts: Facts) -> String {
     let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
     let variables = variables.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let request = Request { script: "raftsman".to_owned(), command: words[0].clone(), words, variables };
-    plan(&request, &container).iter().map(Step::to_shell).collect::<String>().replace('\'', "")
+    let unquoted = |step: &Step| shlex::split(&step.to_shell()).expect("a valid line").join(" ") + "\n";
+    plan(&request, &container).iter().map(unquoted).collect()
 }
 
 /// The plan of each row must contain the expected texts, except those that begin with `!`.
