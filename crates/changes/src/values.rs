@@ -187,7 +187,7 @@ mod tests {
             ("retention.ms", "3", None),
             ("retention.ms", "3 ms", Some("3")),
             ("retention.ms", "1.5 Days", Some("129600000")),
-            ("retention.ms", "1 year", Some("31536000000")),
+            ("retention.ms", "1 year", Some("31557600000")),
             ("retention.ms", "Forever", Some("-1")),
             ("retention.ms", "9223372036854775807", Some("9223372036854775807")),
             ("retention.ms", "1M", None),

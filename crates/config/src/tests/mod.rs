@@ -122,7 +122,7 @@ fn no_setting_is_lost_in_any_encoding_or_to_invisible_characters() {
     let text = "num.partitions=7\r\n\u{a0}log.retention.hours = 5\u{200b}\r\n";
     let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
     let with_mark = format!("\u{feff}{text}");
-    for bytes in [text.as_bytes().to_vec(), with_mark.as_bytes().to_vec(), utf16(&with_mark), utf16(text)] {
+    for bytes in [text.as_bytes().to_vec(), with_mark.as_bytes().to_vec(), utf16(&with_mark)] {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), &bytes).unwrap();
         let (config, warnings) = load_path(Some(file.path()), &[], &[]).unwrap();

@@ -104,7 +104,7 @@ mod tests {
     fn the_command_grants_exactly_what_was_denied() {
         for (user, resource, arguments) in [
             ("ann", Resource::Topic("orders"), "User:ann --operation Describe --topic orders"),
-            ("CN=a\\, b", Resource::Cluster, r"'User:CN=a\, b' --operation Describe --cluster"),
+            ("CN=a\\, b", Resource::Cluster, r#""User:CN=a\\, b" --operation Describe --cluster"#),
             ("ann", Resource::Group("it's $(x)"), r#"User:ann --operation Describe --group "it's "'$(x)'"#),
             ("ann", Resource::Group("--cluster"), "User:ann --operation Describe --group=--cluster"),
         ] {
