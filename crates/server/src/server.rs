@@ -1,10 +1,9 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use raftsman_broker::config::MemoryBudgets;
-use raftsman_broker::config::NodeServices;
+use raftsman_broker::config::{MemoryBudgets, NodeServices};
 use raftsman_broker::faults::FaultFile;
-use raftsman_broker::{BoundListener, Broker, BrokerConfig};
+use raftsman_broker::{BoundListener, Broker, BrokerConfig, BrokerHandle};
 use raftsman_conditions::NodeConditions;
 use raftsman_config::{CONSOLE, PROXY, REGISTRY, ServerConfig, is_https, join_host_port};
 use raftsman_controller::{Controller, ControllerHandle};
@@ -83,19 +82,8 @@ impl Server {
         let controller = start_controller(&config, &security, &directories, &conditions, &mut sockets)?;
         let broker = match config.roles.broker {
             true => {
-                let locked = directories.take_locked(&config.log_dirs);
-                let broker = broker_config(&config, &security, directories.cluster_id())?;
-                let broker = BrokerConfig { has_joined: directories.earlier_life().is_some(), ..broker };
-                let replicas = replica_config(&config.settings, &broker)?;
-                let services = NodeServices {
-                    remote,
-                    zero_copy: directories.zero_copy.clone(),
-                    faults: config.temporary_cluster.as_deref().map(FaultFile::in_directory),
-                    ..node_services(&config, &security, &conditions)
-                };
-                check_budgets(&config, &broker.memory);
-                raftsman_http::limit_memory(&broker.memory);
-                Some(Broker::start(broker, replicas, services, locked, sockets)?)
+                let services = NodeServices { remote, ..node_services(&config, &security, &conditions) };
+                Some(start_broker(&config, &security, services, &mut directories, sockets)?)
             }
             false => None,
         };
@@ -124,6 +112,24 @@ impl Server {
         let thread = supervisor.start(stopped)?;
         Ok(ServerHandle { addresses, status, metadata, stop: Some(stop), thread: Some(thread) })
     }
+}
+
+fn start_broker(
+    config: &ServerConfig,
+    security: &NodeSecurity,
+    services: NodeServices,
+    directories: &mut Directories,
+    sockets: Vec<BoundListener>,
+) -> Result<BrokerHandle, StartError> {
+    let locked = directories.take_locked(&config.log_dirs);
+    let broker = broker_config(config, security, directories.cluster_id())?;
+    let broker = BrokerConfig { has_joined: directories.earlier_life().is_some(), ..broker };
+    let replicas = replica_config(&config.settings, &broker)?;
+    let faults = config.temporary_cluster.as_deref().map(FaultFile::in_directory);
+    let services = NodeServices { zero_copy: directories.zero_copy.clone(), faults, ..services };
+    check_budgets(config, &broker.memory);
+    raftsman_http::limit_memory(&broker.memory);
+    Ok(Broker::start(broker, replicas, services, locked, sockets)?)
 }
 
 fn prepare_directories(config: &ServerConfig) -> Result<Directories, DirectoriesError> {

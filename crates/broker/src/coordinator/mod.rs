@@ -20,6 +20,7 @@ mod moves;
 mod overview;
 mod pruning;
 mod request_context;
+mod response;
 mod runtime;
 mod service;
 mod shard_driver;

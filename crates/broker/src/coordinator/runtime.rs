@@ -19,7 +19,8 @@ use tokio::sync::{Notify, Semaphore};
 
 use super::batches::Limits;
 use super::incident_log::{IncidentLog, Line};
-use super::shard_driver::{Response, ShardDriver, ShardReply};
+use super::response::{Response, ShardReply};
+use super::shard_driver::ShardDriver;
 use super::timer::Timer;
 use super::{CoordinatorLog, RequestContext, loader, moves};
 use crate::budgets::ClientBudgets;

@@ -13,8 +13,9 @@ use raftsman_replica_manager::{ReplicaManager, TransactionMarker};
 use raftsman_types::{ErrorCode, LeaderEpoch, ProducerId, TopicIdPartition};
 use tokio::sync::Mutex;
 
+use super::response::Response;
 use super::runtime::{CallSender, Runtime, RuntimeConfig};
-use super::shard_driver::{Response, ShardDriver};
+use super::shard_driver::ShardDriver;
 use super::{CLOCK, CommitOrder, CoordinatorLog, RequestContext, ShareStateService, Verification, timer};
 use crate::config::{BrokerConfig, NodeServices};
 

@@ -21,6 +21,7 @@ use tokio::sync::oneshot;
 use super::RequestContext;
 use super::batches::{self, Unwritable};
 use super::incident_log::Line;
+use super::response::{Response, ShardReply};
 use super::runtime::{Runtime, gone_topics};
 use super::verification::{Verification, Verifications};
 use crate::conditions::operations::{APPEND_COORDINATOR, COMMIT_COORDINATOR};
@@ -30,15 +31,6 @@ use crate::conditions::operations::{APPEND_COORDINATOR, COMMIT_COORDINATOR};
 const COMMIT_WAIT: Duration = Duration::from_secs(10);
 /// The backoff before waiting for a commit again, after a timeout or because there were too few in-sync replicas.
 const COMMIT_RETRY: Duration = Duration::from_millis(100);
-
-/// The state machine's reply, or an error from the runtime, such as NOT_COORDINATOR or a timeout.
-pub(super) type ShardReply<M> = Result<<M as Machine>::Reply, ErrorCode>;
-
-pub(super) enum Response<M: Machine> {
-    Ready(ShardReply<M>),
-    /// The shard responds later, for example when the request's records are committed.
-    Deferred(oneshot::Receiver<ShardReply<M>>),
-}
 
 /// Drives the shard of one coordinator partition that this broker leads, for one leader epoch.
 pub(super) struct ShardDriver<M: Machine> {

@@ -218,8 +218,3 @@ pub fn quoted(text: &str) -> String {
     });
     format!("\"{}\"", String::from_iter(escaped))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-}

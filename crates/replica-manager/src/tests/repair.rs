@@ -404,15 +404,8 @@ fn a_read_error_is_repaired_from_another_replica_or_passes_without_one() {
         let (cluster, memory) = filled_in_memory(brokers, 1);
         cluster.manager(1).partition(AT).unwrap().sync_files();
         memory.set_unreadable(&segment(&cluster, 1, 5), 300..301).unwrap();
-        assert!(
-            cluster
-                .manager(1)
-                .partition(AT)
-                .unwrap()
-                .scrub()
-                .verify_segment(5, &mut |_| ControlFlow::Continue(()))
-                .is_err()
-        );
+        let replica = cluster.manager(1).partition(AT).unwrap();
+        assert!(replica.scrub().verify_segment(5, &mut |_| ControlFlow::Continue(())).is_err());
         if brokers == 1 {
             await_status(&cluster, 1, |status| status.findings.iter().any(|finding| finding.is_unrecoverable));
             assert_eq!(fetch_error(&cluster, 1, 5), FetchError::Corrupt);

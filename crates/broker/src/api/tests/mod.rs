@@ -78,6 +78,19 @@ pub(super) struct TestBroker {
     directory: TempDir,
 }
 
+fn formatted_directory(path: &std::path::Path, node_id: BrokerId) -> LogDirectory {
+    let directory = LogDirectory::open(Arc::new(RealFs::new()), path).unwrap();
+    let properties = MetaProperties {
+        cluster_id: Some("test-cluster".to_owned()),
+        node_id,
+        directory_id: Some(DirectoryId(Uuid([1; 16]))),
+        has_joined: true,
+        handover: None,
+    };
+    directory.write_meta_properties(&properties).unwrap();
+    directory
+}
+
 impl TestBroker {
     /// Creates an unfenced broker. Must be called within a tokio runtime.
     pub(super) fn new(image: MetadataImage, config: BrokerConfig) -> TestBroker {
@@ -96,15 +109,7 @@ impl TestBroker {
     pub(super) fn with_replicas(image: MetadataImage, config: BrokerConfig, replicas: ReplicaConfig) -> TestBroker {
         let services = crate::config::NodeServices::default();
         let temporary = tempfile::tempdir().unwrap();
-        let directory = LogDirectory::open(Arc::new(RealFs::new()), temporary.path()).unwrap();
-        let properties = MetaProperties {
-            cluster_id: Some("test-cluster".to_owned()),
-            node_id: config.node_id,
-            directory_id: Some(DirectoryId(Uuid([1; 16]))),
-            has_joined: true,
-            handover: None,
-        };
-        directory.write_meta_properties(&properties).unwrap();
+        let directory = formatted_directory(temporary.path(), config.node_id);
         let incarnation = IncarnationId(Uuid([9; 16]));
         let broker_status = Arc::new(BrokerStatus::new(config.node_id, incarnation, Some("test-cluster".into())));
         let session = std::time::Duration::from_millis(config.session_timeout_ms);

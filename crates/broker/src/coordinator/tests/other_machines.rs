@@ -8,6 +8,7 @@ use raftsman_replica_manager::SystemClock;
 
 use super::errands::{Errands, Request};
 use super::*;
+use crate::coordinator::response::Response;
 use crate::coordinator::runtime::Runtime;
 
 /// Starts a runtime that leads the only partition of `M::TOPIC`. Every call to another broker returns 7.
@@ -143,8 +144,8 @@ async fn a_panic_is_survived_only_in_a_request_that_reads() {
     }
     let responses = [Probing::PanicWhileReading, Probing::Read, Probing::Write].map(|request| {
         match driver.ask(&RequestContext::this_broker(), &request) {
-            crate::coordinator::shard_driver::Response::Ready(reply) => reply,
-            crate::coordinator::shard_driver::Response::Deferred(_) => panic!("the response is deferred"),
+            Response::Ready(reply) => reply,
+            Response::Deferred(_) => panic!("the response is deferred"),
         }
     });
     assert_eq!(responses, [Err(ErrorCode::UnknownServerError), Ok(true), Ok(false)]);
