@@ -75,7 +75,10 @@ impl Log {
             return Ok(self.flushed_offset);
         }
         for synced in &ticket.files {
-            if let Ok(i) = self.segments.binary_search_by_key(&synced.base_offset, |segment| segment.base_offset) {
+            // A later flush may have overtaken this one, and compaction may then have replaced the segment.
+            if let Ok(i) = self.segments.binary_search_by_key(&synced.base_offset, |segment| segment.base_offset)
+                && self.segments[i].is_dirty()
+            {
                 let is_sealed = i + 1 < self.segments.len();
                 let segment = &mut self.segments[i];
                 segment.mark_synced(synced.size);

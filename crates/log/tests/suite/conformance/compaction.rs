@@ -447,6 +447,20 @@ fn a_log_changed_during_a_compaction_rejects_its_result() {
 }
 
 #[test]
+fn a_flush_that_ends_after_a_compaction_does_not_apply_to_the_new_segments() {
+    let mut rig = Rig::new(compacted());
+    (0..60).for_each(|_| drop(rig.append(keyed(&[("key", Some("value"))]), 0)));
+    let overtaken = rig.log.begin_flush().expect("unflushed");
+    overtaken.sync().expect("synced");
+    flush_and_checkpoint(&mut rig.log);
+    let size = rig.log.size_in_bytes();
+    compact(&mut rig.log, NOW);
+    assert!(rig.log.size_in_bytes() < size / 2);
+    rig.log.complete_flush(overtaken).expect("completed");
+    rig.log.check_invariants();
+}
+
+#[test]
 fn deleted_files_are_kept_for_file_delete_delay_ms() {
     let mut rig = filled();
     compact(&mut rig.log, NOW);
