@@ -1,6 +1,7 @@
 //! CSV files with offsets, as `kafka-consumer-groups --export` writes them and spreadsheets save
 //! them again.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -12,7 +13,7 @@ use crate::failure::Failure;
 
 /// The columns in the order of a file without a header.
 const COLUMNS: [&str; 4] = ["group", "topic", "partition", "offset"];
-/// If two separators fit a file equally well, the later one in this list is used.
+/// If two separators fit a file equally well, the one that occurs first is used.
 const SEPARATORS: [u8; 4] = *b"|,;\t";
 const EXPECTED: &str = "expected topic,partition,offset or group,topic,partition,offset";
 
@@ -51,7 +52,8 @@ fn parse_plan(text: &str, groups: &[&str]) -> Result<OffsetPlan, String> {
     let text = text.replace("\r\n", "\n");
     let lines = text.split(['\n', '\r']).zip(1..);
     let full_rows = |separator: &u8| lines.clone().filter(|(line, _)| cells(line, *separator).len() >= 3).count();
-    let separator = SEPARATORS.into_iter().max_by_key(full_rows).unwrap_or(b',');
+    let fit = |separator: &u8| (full_rows(separator), Reverse(text.find(char::from(*separator)).unwrap_or(usize::MAX)));
+    let separator = SEPARATORS.into_iter().max_by_key(fit).unwrap_or(b',');
     let rows = lines.map(|(line, number)| Row { number, line, cells: cells(line, separator) });
     let rows = Vec::from_iter(rows.filter(|row| !row.cells.is_empty()));
     let (layout, rows) = layout(&rows, groups)?;
@@ -82,20 +84,28 @@ fn cells(line: &str, separator: u8) -> Vec<String> {
     let reader = csv::ReaderBuilder::new().has_headers(false).delimiter(separator).from_reader(line.as_bytes());
     // One line of UTF-8 in memory has no errors.
     let record = reader.into_records().flatten().next().unwrap_or_default();
-    let mut cells = Vec::from_iter(record.iter().map(|cell| cell.trim().trim_matches(['"', '\'']).to_owned()));
+    let unquoted = |cell: &str| {
+        let inner = ['"', '\''].into_iter().find_map(|quote| cell.strip_prefix(quote)?.strip_suffix(quote));
+        inner.unwrap_or(cell).to_owned()
+    };
+    let mut cells = Vec::from_iter(record.iter().map(str::trim).map(unquoted));
     while cells.pop_if(|cell| cell.is_empty()).is_some() {}
     cells
 }
 
 /// Returns the layout, and the rows below the header.
 fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<'a>]), String> {
-    let header = rows.first().filter(|first| first.cells.iter().all(|cell| whole(cell).is_none()));
-    let rows = &rows[usize::from(header.is_some())..];
-    if let Some(Row { cells, .. }) = header {
+    if let [Row { number, line, cells }, rest @ ..] = rows
+        && cells.iter().all(|cell| whole(cell).is_none())
+    {
         let columns = COLUMNS.map(|name| cells.iter().position(|cell| cell.eq_ignore_ascii_case(name)));
-        if columns[1..].iter().all(Option::is_some) {
-            return Ok((Layout { columns, width: cells.len() }, rows));
-        }
+        // Other names could stand for any column, and the row could be mistyped data.
+        return match columns[1..].iter().all(Option::is_some) {
+            true => Ok((Layout { columns, width: cells.len() }, rest)),
+            false => Err(format!(
+                "line {number}: {EXPECTED}, or a header with these names; remove any title or `sep=` line, got {line:?}"
+            )),
+        };
     }
     let names_group = |row: &Row| match row.cells.as_slice() {
         [first, second, _, fourth, ..] => {
@@ -107,12 +117,7 @@ fn layout<'a>(rows: &'a [Row<'a>], groups: &[&str]) -> Result<(Layout, &'a [Row<
         true => Layout { columns: [Some(0), Some(1), Some(2), Some(3)], width: 4 },
         false => Layout { columns: [None, Some(0), Some(1), Some(2)], width: 3 },
     };
-    match header.filter(|header| header.cells.len() != layout.width) {
-        Some(Row { number, line, .. }) => Err(format!(
-            "line {number}: {EXPECTED}, or a header with these names; remove any title or `sep=` line, got {line:?}"
-        )),
-        None => Ok((layout, rows)),
-    }
+    Ok((layout, rows))
 }
 
 /// Parses an integer, which may be written as `1500.0` or `1,500`. `1.500` and `1.000` are rejected, because the point
@@ -152,7 +157,6 @@ mod tests {
             "topic,partition,offset,lag\na,0,5,100\nb,1,1500,0",
             "a,0,5,\"checked, twice\"\nb,1,1500",
             ",topic,partition,offset\n,a,0,5\n,b,1,1500",
-            "Thema;Partition;Position\na;0;5\nb;1;1500",
             "a,0,5,17\nb,1,1500,180",
             "'a', 0, \"5\",\"x;y;z;w;v;u;t;s\"\nb,1,1500",
         ] {
@@ -170,12 +174,21 @@ mod tests {
             let error = read(&format!("a,0,5\r\n{line}")).unwrap_err();
             assert!(error.starts_with("line 2: "), "{line:?}: {error}");
         }
-        for first in ["a 0 5", "Offsets, as of May 2026", "sep=,", "topic,partition,lag,new offset"] {
+        for first in [
+            "a 0 5",
+            "Offsets, as of May 2026",
+            "sep=,",
+            "topic,partition,lag",
+            "a,all,earliest",
+            "topic,partition,lag,new offset",
+        ] {
             assert!(read(&format!("{first}\na,1,7,1500")).unwrap_err().starts_with("line 1: "), "{first}");
         }
         assert!(read("a,0,x\na,1,5").unwrap_err().starts_with("line 1: "), "no title");
         assert!(read("a;0;5\na,1,5\na,2,5").unwrap_err().starts_with("line 1: "), "no title");
         assert!(read("topic,partition,offset\na,0,1,500").unwrap_err().starts_with("line 2: "));
+        assert!(read("topic,partition,offset,note\na, 1, \"1,500\"").unwrap_err().starts_with("line 2: "));
+        assert_eq!(["a,0,5,\"x;y;z\"", "a|0|5"].map(read), [Ok(":a-0=5".to_owned()), Ok(":a-0=5".to_owned())]);
         for text in ["", "topic,partition,offset\n"] {
             assert!(read(text).unwrap_err().contains("no offsets"), "{text:?}");
         }
