@@ -71,8 +71,8 @@ impl<T: Invariants> CheckedGuard<'_, T> {
     }
 
     fn check(&mut self) {
-        let is_unwinding = std::thread::panicking; // tidy: a simulated thread unwinds on the real one
-        if cfg!(debug_assertions) && !is_unwinding() {
+        let is_checked = cfg!(debug_assertions) && !std::thread::panicking(); // tidy: starts no thread
+        if is_checked {
             self.0.check_invariants();
         }
     }
