@@ -11,6 +11,8 @@ const MAX_PROBATION: Duration = Duration::from_secs(30);
 /// A disk counts as hung after this multiple of the stall timeout, and its directory may then be taken offline. The
 /// timeout is longer because an offline directory needs a log recovery, whereas a stall only fences the broker.
 const HUNG_FACTOR: u32 = 5;
+/// While a flush is stalled, a write counts as blocked after this fraction of the stall timeout.
+const STALLED_DIVISOR: u32 = 10;
 
 /// Detects a log directory's disk that has stopped responding. The watch is told when a write begins and ends, and when
 /// a group commit begins, makes progress and ends.
@@ -119,8 +121,7 @@ impl DiskWatch {
         self.reads.begin(now)
     }
 
-    /// Whether the last call of `is_stalled` found a write that had been blocked for `max_wait`. If so, a new write
-    /// would probably block too.
+    /// Whether the last call of `is_stalled` found a blocked write. If so, a new write would probably block too.
     pub fn is_write_stuck(&self) -> bool {
         self.writes.is_stuck()
     }
@@ -227,7 +228,8 @@ impl DiskWatch {
         let waited = state.waits_since().map_or(Duration::ZERO, |since| state.waited(since, now));
         let oldest_write = self.writes.oldest();
         let written_for = oldest_write.map_or(Duration::ZERO, |since| state.waited(since, now));
-        let write_is_stuck = written_for >= self.max_wait;
+        let timeout = if waited >= self.max_wait { self.max_wait / STALLED_DIVISOR } else { self.max_wait };
+        let write_is_stuck = written_for >= timeout;
         if let Some(since) = oldest_write.filter(|_| write_is_stuck) {
             state.stuck_since = Some(since);
         } else if let Some(since) = state.stuck_since.take() {
@@ -347,6 +349,16 @@ mod tests {
         assert!(!watch.is_write_stuck());
         assert!(is_stalled(&watch, 9999));
         assert!(!is_stalled(&watch, 10_000));
+    }
+
+    #[test]
+    fn a_write_that_blocks_during_a_stalled_flush_is_found_without_a_second_timeout() {
+        let watch = DiskWatch::new(WAIT_TIMEOUT);
+        watch.on_flush_start(Journal, at(0));
+        assert!(is_stalled(&watch, 2000));
+        let _write = watch.begin_write(at(2100));
+        assert!(is_stalled(&watch, 2200) && !watch.is_write_stuck());
+        assert!(is_stalled(&watch, 2300) && watch.is_write_stuck());
     }
 
     #[test]
