@@ -105,7 +105,7 @@ impl Incident {
             Incident::RemoteGap => {
                 format!("neither object storage nor the disk has some records of {partitions}: consumers skip them")
             }
-            Incident::ProducersWait => format!("a segment of {partitions} is corrupt: {PRODUCERS_WAIT}"),
+            Incident::ProducersWait => format!("a file of {partitions} is corrupt: {PRODUCERS_WAIT}"),
             Incident::NoBucket => format!(
                 "this broker has no object storage, so it neither reads nor expires the older records of \
                  {partitions}: set remote.log.storage.system.enable and remote.storage.url on every broker"

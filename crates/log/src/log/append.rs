@@ -153,7 +153,7 @@ impl Log {
     /// fails, because the caller's retry could not recover the state.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
         let producers = self.producers.take();
-        let begun = self.reset_to(start_offset).map_err(|error| match error {
+        let begun = self.reset(start_offset, producers.len() > 0).map_err(|error| match error {
             LogError::Storage(error) => error,
             other => StorageError::new("restart", &self.storage.directory, std::io::Error::other(other)),
         });

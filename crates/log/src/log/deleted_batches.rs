@@ -9,8 +9,6 @@ use raftsman_types::{Offset, ProducerId};
 
 use super::Log;
 use super::partition_files::read_snapshot;
-use crate::error::StorageError;
-use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
 
 const SEARCH_READ_BYTES: usize = 1 << 20;
 
@@ -50,24 +48,5 @@ impl Log {
             from = read.next_offset;
         }
         from
-    }
-
-    /// Replaces a lost snapshot at the start of the first segment. No replay can rebuild that one, but each later state
-    /// still has the deleted batches that a producer may retry. `snapshots` has the offsets of the `.snapshot` files.
-    pub(super) fn derive_first_snapshot(&self, snapshots: &[Offset]) -> Result<Option<ProducerSnapshot>, StorageError> {
-        let base = self.segments[0].base_offset;
-        if base == 0 {
-            return Ok(None);
-        }
-        let stored = snapshots.iter().find_map(|offset| read_snapshot(&self.storage, *offset).transpose());
-        let deleted = match stored.or_else(|| self.recovery_producers(base, Offset::MAX).transpose()).transpose()? {
-            Some(later) => {
-                let mut state = ProducerState::new(Some(&self.producers.budget().for_copy()));
-                later.load_into(&mut state, self.producers.budget().now());
-                state.below(base, usize::MAX)
-            }
-            None => self.producers.below(base, usize::MAX),
-        };
-        Ok(decode_snapshot(encode_snapshot(&deleted, base, TransactionSeal::default()), base).ok())
     }
 }

@@ -10,6 +10,7 @@ mod deleted_batches;
 mod epoch_comparison;
 mod epoch_recovery;
 mod epoch_search;
+mod first_snapshot;
 mod flushing;
 mod gaps;
 mod index_checks;
@@ -108,6 +109,8 @@ pub struct Log {
     failed_summaries: usize,
     epochs: EpochCache,
     producers: ProducerState,
+    /// See [`Log::lost_snapshot`].
+    has_lost_snapshot: bool,
     undecided: Vec<index_checks::UndecidedTransaction>,
     tail: TailCache,
     /// Whether the write of an append may be deferred to the next flush.

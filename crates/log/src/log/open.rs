@@ -355,6 +355,7 @@ impl Log {
             failed_summaries: 0,
             epochs: EpochCache::default(),
             producers: crate::producer::ProducerState::default(),
+            has_lost_snapshot: false,
             undecided: Vec::new(),
             tail: TailCache::default(),
             defers_writes: false,

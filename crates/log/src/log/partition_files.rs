@@ -166,10 +166,12 @@ pub(super) fn remove_snapshot(storage: &LogStorage, offset: Offset) -> Result<()
     remove_if_exists(&*storage.fs, &snapshot_path(storage, offset))
 }
 
-/// Returns the newest readable snapshot at or below `limit`. Removes unreadable ones.
+/// Returns the newest readable snapshot at or below `limit`. Removes unreadable ones, except at the base offset
+/// of the first segment: see `first_snapshot`.
 pub(super) fn load_snapshot(
     storage: &LogStorage,
     snapshots: &[Offset],
+    first_base: Offset,
     limit: Offset,
 ) -> Result<Option<ProducerSnapshot>, StorageError> {
     for offset in snapshots.iter().rev().copied().filter(|offset| *offset <= limit) {
@@ -179,7 +181,9 @@ pub(super) fn load_snapshot(
             Ok(snapshot) => return Ok(Some(snapshot)),
             Err(reason) => {
                 tracing::info!(snapshot = %path.display(), reason, "rebuilding an incomplete or invalid producer snapshot");
-                remove_snapshot(storage, offset)?;
+                if offset != first_base || offset == 0 {
+                    remove_snapshot(storage, offset)?;
+                }
             }
         }
     }

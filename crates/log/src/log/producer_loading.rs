@@ -23,7 +23,7 @@ impl Log {
         let in_doubt = self.segments.iter().find(|segment| segment.needs_transaction_index);
         let complete_below = in_doubt.map(|segment| segment.resumed_at.unwrap_or(segment.base_offset));
         let limit = complete_below.unwrap_or(Offset::MAX).min(self.log_end_offset);
-        let stored = load_snapshot(&self.storage, snapshots, limit)?;
+        let stored = load_snapshot(&self.storage, snapshots, self.segments[0].base_offset, limit)?;
         let after = stored.as_ref().map_or(0, |stored| stored.offset).max(self.segments[0].base_offset);
         let snapshot = self.recovery_producers(after, limit)?.or(stored);
         let from = snapshot.as_ref().map(|snapshot| snapshot.offset);

@@ -1,4 +1,4 @@
-//! Decides which producers wait while a corrupt segment hides some of their batches from the producer state.
+//! Decides which producers wait while a corrupt file hides some of their batches from the producer state.
 
 use std::time::Duration;
 
@@ -27,14 +27,15 @@ impl ProducerWait {
 }
 
 impl Log {
-    /// Whether the producer state may lack the batches of a corrupt segment. The log writes no producer snapshot then,
+    /// Whether the producer state may lack batches because of a corrupt file. The log writes no producer snapshot then,
     /// so that a restart cannot take the state for complete.
     pub fn lacks_producer_state(&self) -> bool {
         self.end_of_missing_producer_state().is_some()
     }
 
     fn end_of_missing_producer_state(&self) -> Option<Offset> {
-        self.segments.iter().rposition(|segment| segment.lacks_producer_state).map(|i| self.end_of_segment(i))
+        let last_corrupt = self.segments.iter().rposition(|segment| segment.lacks_producer_state);
+        last_corrupt.map(|i| self.end_of_segment(i)).or(self.lost_snapshot())
     }
 
     /// Whether a batch or marker has to wait for a repair. The log could otherwise store a retry twice, or reject it

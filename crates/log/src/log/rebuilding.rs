@@ -123,11 +123,12 @@ impl Log {
     /// replaying the batches since the previous snapshot.
     fn rebuild_transactions(&mut self, i: usize) -> Result<(), ReadError> {
         let snapshots = list_snapshots(&self.storage)?;
-        let snapshot = match load_snapshot(&self.storage, &snapshots, self.segments[i].base_offset)? {
+        let first_base = self.segments[0].base_offset;
+        let snapshot = match load_snapshot(&self.storage, &snapshots, first_base, self.segments[i].base_offset)? {
             None => self.derive_first_snapshot(&snapshots)?,
             stored => stored,
         };
-        let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
+        let from = snapshot.as_ref().map_or(first_base, |snapshot| snapshot.offset);
         let first = self.segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
         (first..=i).try_for_each(|replayed| self.check_segment(replayed))?;
         let mut producers = ProducerState::new(Some(&self.producers.budget().for_copy()));

@@ -124,9 +124,8 @@ impl Log {
     }
 
     fn can_be_snapshotted(&self) -> bool {
-        let is_intact =
-            |segment: &crate::segment::Segment| !segment.is_known_corrupt() && !segment.lacks_producer_state;
-        self.segments.last().is_some_and(|active| active.size > 0) && self.segments.iter().all(is_intact)
+        let is_intact = !self.lacks_producer_state() && !self.segments.iter().any(|it| it.is_known_corrupt());
+        is_intact && self.segments.last().is_some_and(|active| active.size > 0)
     }
 
     /// Begins a recovery snapshot at the log end offset. Returns `None` if the active segment is empty, or a segment is

@@ -136,7 +136,7 @@ impl Log {
         self.check_transaction_indexes()?;
         let end = self.log_end_offset;
         let snapshot = match self.snapshot_to_replay_from(&snapshots)? {
-            None => self.derive_first_snapshot(&snapshots)?,
+            None => self.restore_first_snapshot(&snapshots)?,
             stored => stored,
         };
         let from = snapshot.as_ref().map_or(self.segments[0].base_offset, |snapshot| snapshot.offset);
@@ -181,17 +181,15 @@ impl Log {
         encode_snapshot(&producers, offset, TransactionSeal::of(&[])).into()
     }
 
-    /// Installs the producer state that the leader sent (see [`producers_below`](Log::producers_below)), so that this
-    /// replica can detect duplicates of batches that it never received. The log must be empty and start at the
-    /// snapshot's offset. An invalid snapshot is ignored. The state is durable on return, unless the write hit a
-    /// transient error, in which case the next flush retries the write.
+    /// Like [`Log::reset_to`], and installs the producer state that the leader sent (see [`Log::producers_below`]), so
+    /// that this replica can detect duplicates of batches that it never received. An invalid snapshot is ignored. The
+    /// state is durable on return, unless the write hit a transient error, in which case the next flush retries it.
     ///
     /// # Errors
-    /// An I/O error. The log goes offline.
-    pub fn adopt_producers(&mut self, snapshot: &[u8]) -> Result<(), LogError> {
-        self.check_online()?;
-        let at = self.log_end_offset;
-        if self.log_start_offset != at || snapshot.is_empty() {
+    /// As for [`Log::reset_to`].
+    pub fn reset_with_producers(&mut self, at: Offset, snapshot: &[u8]) -> Result<(), LogError> {
+        self.reset(at, !snapshot.is_empty())?;
+        if snapshot.is_empty() {
             return Ok(());
         }
         match decode_snapshot(snapshot.to_vec(), at) {
@@ -396,8 +394,8 @@ impl Log {
         }
         // Write no producer snapshot if Kafka's compaction has left an offset gap after the segment. Raftsman's
         // compaction leaves no such gaps, so if a snapshot by Raftsman followed the gap, recovery would conclude that a
-        // segment was lost.
-        if segment.is_before_gap {
+        // segment was lost. And after a restart, any snapshot would hide that the first one is lost.
+        if segment.is_before_gap || self.has_lost_snapshot {
             return Ok(None);
         }
         let seal = segment.transactions.seal(&self.storage, base_offset)?;

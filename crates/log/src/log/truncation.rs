@@ -1,9 +1,10 @@
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{Caps, list_snapshots};
+use super::partition_files::{Caps, list_snapshots, snapshot_path};
 use super::side_files::Change;
-use crate::error::{LogError, ReadError, StorageError};
+use crate::error::{IoContext, LogError, ReadError, StorageError};
+use crate::fs::OpenMode;
 use crate::segment::Segment;
 
 impl Log {
@@ -58,10 +59,16 @@ impl Log {
     /// # Errors
     /// As for [`Log::truncate_to`].
     pub fn reset_to(&mut self, start_offset: Offset) -> Result<(), LogError> {
+        self.reset(start_offset, false)
+    }
+
+    /// With `has_producers`, the caller writes a producer snapshot next. An empty file stands in for it meanwhile, so
+    /// that a crash leaves a [`lost_snapshot`](Log::lost_snapshot).
+    pub(super) fn reset(&mut self, start_offset: Offset, has_producers: bool) -> Result<(), LogError> {
         self.check_online()?;
         self.storage.reserve_files()?;
         self.leave_journal()?;
-        let reset = self.truncate_fully_and_start_at(start_offset);
+        let reset = self.truncate_fully_and_start_at(start_offset, has_producers);
         self.take_offline_unless_transient(reset)?;
         self.write_epochs_or_later()?;
         if self.side_files.is_new() {
@@ -213,16 +220,16 @@ impl Log {
         Change { truncation: Some((self.generation, new_end)), caps, ..self.forget_progress(new_end) }
     }
 
-    fn truncate_fully_and_start_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
+    fn truncate_fully_and_start_at(&mut self, start_offset: Offset, has_producers: bool) -> Result<(), StorageError> {
         // Segments are removed newest first, so a crash leaves a prefix of the log with the same log start offset.
         let change = self.begin_truncation(-1, self.log_start_offset);
         self.side_files.apply(&self.storage, change)?;
         self.remove_newest(0)?;
-        self.restart_at(start_offset).map_err(StorageError::into_permanent)
+        self.restart_at(start_offset, has_producers).map_err(StorageError::into_permanent)
     }
 
     /// Completes a reset by creating an empty segment at `start_offset`. All old segments must already be removed.
-    fn restart_at(&mut self, start_offset: Offset) -> Result<(), StorageError> {
+    fn restart_at(&mut self, start_offset: Offset, has_producers: bool) -> Result<(), StorageError> {
         let storage = self.storage.clone();
         // If the log restarts below its old log start offset, a broker restart must not restore that offset from the
         // checkpoint, because it would hide the new records.
@@ -230,6 +237,11 @@ impl Log {
             (start_offset < self.log_start_offset).then_some(Caps { recovery_point: 0, log_start: start_offset });
         let start = self.start_marker_at(start_offset);
         self.side_files.apply(&storage, Change { start, caps, ..Change::default() })?;
+        if has_producers {
+            let path = snapshot_path(&storage, start_offset);
+            storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
+            storage.sync_directory()?;
+        }
         self.segments.push(Segment::create(&storage, start_offset, self.last_flush, &self.config)?);
         self.side_files.sync_directory(&storage)?;
         self.log_start_offset = start_offset;
@@ -239,6 +251,7 @@ impl Log {
         self.forget_compaction_past(0);
         self.tail.clear();
         self.producers.clear();
+        self.has_lost_snapshot = false;
         self.undecided.clear();
         if self.epochs.clear() {
             self.side_files.on_epochs_changed();

@@ -49,9 +49,7 @@ fn is_filling(total_bytes: u64, free_bytes: u64, stored_bytes: u64) -> bool {
 fn describe(me: BrokerId, problem: &LogProblem, partitions: &[TopicPartition]) -> Option<Condition> {
     match problem {
         LogProblem::ProducersWait => of_partitions(&PRODUCERS_WAIT, partitions, |names| {
-            format!(
-                "node {me} rejects possible retries of idempotent producers in {names}, because a segment is corrupt"
-            )
+            format!("node {me} rejects possible retries of idempotent producers in {names}, because a file is corrupt")
         }),
         LogProblem::CompactionFails => {
             of_partitions(&COMPACTION_FAILING, partitions, |names| format!("node {me} cannot compact {names}"))

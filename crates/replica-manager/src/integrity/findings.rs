@@ -64,6 +64,9 @@ pub struct QuarantineEntry {
 /// A partition, and an offset in one of its segments.
 pub(crate) type SegmentKey = (TopicIdPartition, Offset);
 
+/// The offset in the [`SegmentKey`] of a lost producer snapshot, whose batches precede all segments.
+pub(crate) const LOST_SNAPSHOT: Offset = Offset::MIN;
+
 /// Why a repair cannot be completed now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Obstacle {

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use raftsman_log::dir::QuarantineKind;
 use raftsman_log::{CopiedRange, salvage};
 use raftsman_rpc::{id_bytes, id_from_bytes, replica as pb};
@@ -43,25 +44,43 @@ impl Peer<'_> {
     /// # Errors
     /// The reason why the peer could not be reached or could not tell whether it has these offsets.
     pub async fn read(&mut self, at: TopicIdPartition, offsets: Range<Offset>) -> Result<RangeResponse, String> {
-        let request = pb::ReadRangeRequest {
-            broker_id: self.id.0,
-            topic_id: id_bytes(at.topic_id.0),
-            partition: at.partition,
-            start_offset: offsets.start,
-            end_offset: offsets.end,
-        };
-        let (core, io) = (&self.replicas.core, self.replicas.drivers.repair_io());
-        if !core.image().is_active(self.id) {
-            return Err(NOT_RUNNING.to_owned());
-        }
-        let read = io.read_range(core, &mut self.connection, request);
-        let reply = io.timeout(core, READ_TIMEOUT, read).await.ok_or("it does not respond")??;
+        let reply = self.call(at, offsets, false).await?;
         let copy = CopiedRange { offsets: reply.start_offset..reply.end_offset, batches: reply.records };
         Ok(RangeResponse {
             copy: Some(copy).filter(|copy| !copy.offsets.is_empty()),
             is_intact: reply.is_intact,
             log_start: reply.log_start_offset,
         })
+    }
+
+    /// Requests the producer snapshot at `offset`. Returns `None` if the peer cannot provide it.
+    ///
+    /// # Errors
+    /// As for [`Peer::read`].
+    pub async fn read_producers(&mut self, at: TopicIdPartition, offset: Offset) -> Result<Option<Bytes>, String> {
+        Ok(self.call(at, offset..offset, true).await?.producers)
+    }
+
+    async fn call(
+        &mut self,
+        at: TopicIdPartition,
+        offsets: Range<Offset>,
+        wants_producers: bool,
+    ) -> Result<pb::ReadRangeReply, String> {
+        let request = pb::ReadRangeRequest {
+            broker_id: self.id.0,
+            topic_id: id_bytes(at.topic_id.0),
+            partition: at.partition,
+            start_offset: offsets.start,
+            end_offset: offsets.end,
+            wants_producers,
+        };
+        let (core, io) = (&self.replicas.core, self.replicas.drivers.repair_io());
+        if !core.image().is_active(self.id) {
+            return Err(NOT_RUNNING.to_owned());
+        }
+        let read = io.read_range(core, &mut self.connection, request);
+        io.timeout(core, READ_TIMEOUT, read).await.ok_or("it does not respond")?
     }
 }
 
@@ -83,7 +102,9 @@ pub(crate) fn range_reply(replicas: &Replicas, request: &pb::ReadRangeRequest) -
     let read = read_range(replicas, at, request.start_offset..request.end_offset);
     let RangeResponse { copy, is_intact, log_start } = read.map_err(Status::unavailable)?;
     let CopiedRange { offsets, batches } = copy.unwrap_or(CopiedRange { offsets: 0..0, batches: Default::default() });
+    let source = replicas.partitions.get(at).filter(|_| request.wants_producers);
     Ok(pb::ReadRangeReply {
+        producers: source.and_then(|it| it.with_open_log(|log| log.snapshot_for_repair(request.start_offset))?),
         start_offset: offsets.start,
         end_offset: offsets.end,
         records: batches,

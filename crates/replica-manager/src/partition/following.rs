@@ -218,7 +218,7 @@ impl Partition {
                             self.core.incident(Incident::Restarted { leader }, example);
                         }
                         let producers = payload.take().unwrap_or_default();
-                        let done = self.restart_log(state, at).and_then(|()| state.log.adopt_producers(&producers));
+                        let done = self.restart_log(state, at, &producers);
                         events.extend(self.on_truncated(state, done));
                     }
                     FollowerEffect::Ack { subscription, written_offset, flushed_offset, log_start_offset } => {

@@ -202,7 +202,7 @@ impl Partition {
         if to < state.log.log_end_offset() && self.is_replaceable() && may_lose_records(&state.log) {
             // Restart at offset 0. If the leader's log starts later, the leader responds to the next subscription with
             // its log start offset and the producer states.
-            return self.restart_log(state, 0);
+            return self.restart_log(state, 0, &[]);
         }
         state.log.truncate_to(to).map(drop)
     }

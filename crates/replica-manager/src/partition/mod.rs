@@ -172,7 +172,7 @@ impl Partition {
             log.set_journal(Arc::clone(directory.files.journal()), at);
         }
         if is_named {
-            report_corruption_at_open(&core, at, &topic, &log);
+            problems::report_corrupt_files(&core, at, &topic, &log);
         }
         let partition = Arc::new_cyclic(|partition| Partition {
             at,
@@ -420,14 +420,6 @@ impl Partition {
     pub fn with_open_log<T>(&self, work: impl FnOnce(&mut Log) -> T) -> Option<T> {
         let mut state = self.state.lock();
         (state.availability == Availability::Online).then(|| work(&mut state.log))
-    }
-}
-
-fn report_corruption_at_open(core: &Core, at: TopicIdPartition, topic: &Arc<str>, log: &Log) {
-    for base_offset in log.corrupt_segments() {
-        let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
-        tracing::error!("{cause}");
-        core.findings.report((at, base_offset), topic, &cause);
     }
 }
 

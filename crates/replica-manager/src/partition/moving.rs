@@ -329,8 +329,7 @@ impl FutureReplica<'_> {
                 state.log.truncate_to(to)?;
             }
             LogComparison::OutOfRange => {
-                state.log.reset_to(comparison.log_start_offset)?;
-                state.log.adopt_producers(&comparison.producers)?;
+                state.log.reset_with_producers(comparison.log_start_offset, &comparison.producers)?;
             }
         }
         self.on_cut(&mut state);
@@ -342,8 +341,7 @@ impl FutureReplica<'_> {
     pub fn restart(self, at: Offset, producers: &Bytes) -> Result<(), CopyError> {
         let mut state = self.partition.state.lock();
         state.check_copy()?;
-        state.log.reset_to(at)?;
-        state.log.adopt_producers(producers)?;
+        state.log.reset_with_producers(at, producers)?;
         self.on_cut(&mut state);
         Ok(())
     }

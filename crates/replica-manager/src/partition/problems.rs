@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use raftsman_log::{Log, ReadError, StorageError};
-use raftsman_types::Offset;
+use raftsman_types::{Offset, TopicIdPartition};
 
+use super::core::Core;
 use super::{Availability, LeaderRole, Partition, Role};
 use crate::FetchError;
+use crate::integrity::findings::LOST_SNAPSHOT;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum LogProblem {
@@ -18,6 +20,19 @@ pub(crate) enum LogProblem {
     NoBucket {
         has_remote_records: bool,
     },
+}
+
+/// Schedules the repair of the segments and the producer snapshot that `log` knows to be corrupt.
+pub(super) fn report_corrupt_files(core: &Core, at: TopicIdPartition, topic: &Arc<str>, log: &Log) {
+    let directory = log.directory().display();
+    let segments =
+        log.corrupt_segments().map(|it| (it, format!("{directory}/{it:020}.log has corrupt or missing batches")));
+    let snapshot = log.lost_snapshot().map(|it| (LOST_SNAPSHOT, format!("{directory}/{it:020}.snapshot is corrupt")));
+    for (offset, cause) in segments.chain(snapshot) {
+        if core.findings.report((at, offset), topic, &cause) {
+            tracing::error!(partition = %format_args!("{topic}-{}", at.partition), "{cause}");
+        }
+    }
 }
 
 impl Partition {
@@ -52,12 +67,9 @@ impl Partition {
         }
     }
 
-    /// Schedules the repair of the segments that this replica's log knows to be corrupt.
+    /// Schedules the repair of the files that this replica's log knows to be corrupt.
     pub fn report_corrupt_segments(&self, log: &Log) {
-        for base_offset in log.corrupt_segments() {
-            let cause = format!("{}/{base_offset:020}.log has corrupt or missing batches", log.directory().display());
-            self.report_corruption(base_offset, &cause);
-        }
+        report_corrupt_files(&self.core, self.at, &self.topic, log);
     }
 
     /// Reports a segment as corrupt after a failed read, and returns the error for the client.

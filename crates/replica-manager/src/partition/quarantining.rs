@@ -15,11 +15,11 @@ impl Partition {
 
     /// Empties a follower's log, so that it is copied from offset `at` on. Committed records stay in quarantine
     /// until then, because the leader's copy may turn out to be corrupt.
-    pub(super) fn restart_log(&self, state: &mut ReplicaState, at: Offset) -> Result<(), LogError> {
+    pub(super) fn restart_log(&self, state: &mut ReplicaState, at: Offset, producers: &[u8]) -> Result<(), LogError> {
         if at < state.high_watermark {
             self.quarantine(state, Offset::MIN, QuarantineKind::Replaced)?;
         }
-        state.log.reset_to(at)
+        state.log.reset_with_producers(at, producers)
     }
 
     fn quarantine(&self, state: &mut ReplicaState, from: Offset, kind: QuarantineKind) -> Result<(), LogError> {

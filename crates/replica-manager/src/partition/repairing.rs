@@ -63,13 +63,15 @@ impl Repair<'_> {
         BatchHeader::parse(&batches()).is_ok_and(|header| state.log.must_wait(&header, wait, self.partition.core.now()))
     }
 
-    /// Ends or begins a leader's `ProducerWait` after a repair. A wait can begin here, because replaying the log after
-    /// the repair can find that another segment is corrupt.
-    fn update_producer_wait(self, state: &mut ReplicaState) {
+    /// Ends or begins a leader's `ProducerWait`. A wait can begin here, because replaying the log after the repair can
+    /// find that another segment is corrupt.
+    fn on_repaired(self, state: &mut ReplicaState) {
         if let Role::Leader(leader) = &mut state.role {
             let running = leader.producer_wait.take().filter(|_| state.log.lacks_producer_state());
             leader.producer_wait = running.or_else(|| self.begin_producer_wait(&state.log));
         }
+        self.partition.report_corrupt_segments(&state.log);
+        state.readers.wake();
     }
 
     /// Begins the repair of the segment at `base_offset`: see [`Log::begin_repair`].
@@ -88,7 +90,9 @@ impl Repair<'_> {
 
     /// Rebuilds a segment's indexes with [`Log::rebuild_indexes`]. Returns `None` if the replica is closed or offline.
     pub fn rebuild_indexes(self, base_offset: Offset) -> Option<Result<(), ReadError>> {
-        self.partition.with_open_log(|log| log.rebuild_indexes(base_offset)).inspect(|_| self.partition.queue_flush())
+        let rebuild =
+            |log: &mut Log| log.rebuild_indexes(base_offset).inspect(|()| self.partition.report_corrupt_segments(log));
+        self.partition.with_open_log(rebuild).inspect(|_| self.partition.queue_flush())
     }
 
     /// Replaces a corrupt segment with its repaired version: see [`Log::swap_repaired`].
@@ -98,9 +102,19 @@ impl Repair<'_> {
             return Ok(false);
         }
         state.rewrites.count_swap();
-        self.update_producer_wait(&mut state);
-        self.partition.report_corrupt_segments(&state.log);
-        state.readers.wake();
+        self.on_repaired(&mut state);
+        drop(state);
+        self.partition.queue_flush();
+        Ok(true)
+    }
+
+    /// See [`Log::replace_lost_snapshot`].
+    pub fn replace_lost_snapshot(self, offset: Offset, snapshot: &[u8]) -> Result<bool, LogError> {
+        let mut state = self.partition.state.lock();
+        if state.availability != Availability::Online || !state.log.replace_lost_snapshot(offset, snapshot)? {
+            return Ok(false);
+        }
+        self.on_repaired(&mut state);
         drop(state);
         self.partition.queue_flush();
         Ok(true)

@@ -106,6 +106,50 @@ fn a_leader_with_missing_batches_stores_no_retry_twice() {
     assert!(!append_large(&cluster, 2, 4).unwrap().duplicate);
 }
 
+/// Deletes producer 9's batches, stops all brokers, and restarts broker 1 as the leader with corrupt snapshots.
+fn restarted_with_lost_snapshot(brokers: i32) -> Cluster {
+    let mut cluster = Cluster::start(brokers, 1);
+    cluster.controller.change(prepare);
+    for sequence in 0..4 {
+        cluster.committed(1, append_large(&cluster, 1, sequence).unwrap(), WAIT_TIMEOUT).unwrap();
+    }
+    cluster.produce(1, Acks::All, &[&"x".repeat(200)]).unwrap();
+    cluster.manager(1).delete_records(AT, 4).unwrap();
+    let directory = cluster.path(1).join("orders-0");
+    await_condition("the segment is deleted", || !directory.join(format!("{:020}.log", 0)).exists());
+    (1..=brokers).for_each(|broker| cluster.stop(broker));
+    for offset in [4, 5] {
+        fs::write(directory.join(format!("{offset:020}.snapshot")), "damaged").unwrap();
+    }
+    cluster.boot(1);
+    cluster.controller.elect(1, &Vec::from_iter(1..=brokers));
+    cluster.produce(1, Acks::Leader, &["without a producer id"]).unwrap();
+    cluster
+}
+
+fn await_repair(cluster: &Cluster) {
+    await_condition("the snapshot is replaced", || cluster.manager(1).repair_status().findings.is_empty());
+    cluster.controller.elect(1, &[1]);
+}
+
+#[test]
+fn a_lost_snapshot_of_deleted_batches_is_fetched_from_another_replica() {
+    let mut cluster = restarted_with_lost_snapshot(2);
+    assert_eq!(append_large(&cluster, 1, 3), Err(AppendError::NotLeaderOrFollower));
+    assert!(cluster.manager(1).repair_status().findings[0].message.contains("4.snapshot is corrupt"));
+    cluster.boot(2);
+    await_repair(&cluster);
+    assert!(append_large(&cluster, 1, 3).unwrap().duplicate);
+    assert!(!append_large(&cluster, 1, 4).unwrap().duplicate);
+}
+
+#[test]
+fn nobody_waits_for_a_lost_snapshot_of_the_only_replica() {
+    let cluster = restarted_with_lost_snapshot(1);
+    await_repair(&cluster);
+    assert!(!append_large(&cluster, 1, 4).unwrap().duplicate);
+}
+
 /// Restarts a broker without the second of three segments and without `more_files`. Nothing repairs the segment.
 fn restarted_without_segment(more_files: &[&str]) -> Broker {
     let mut broker = Broker::start();

@@ -13,6 +13,9 @@ pub struct ReadRangeRequest {
     /// Exclusive.
     #[prost(int64, tag = "5")]
     pub end_offset: i64,
+    /// Requests the producer snapshot at `start_offset`.
+    #[prost(bool, tag = "6")]
+    pub wants_producers: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReadRangeReply {
@@ -29,6 +32,9 @@ pub struct ReadRangeReply {
     /// The log start offset of the open replica. 0 if there is none, or before release 0.4.0.
     #[prost(int64, tag = "5")]
     pub log_start_offset: i64,
+    /// The requested producer snapshot, which is empty if it has no producers. Absent if the broker cannot provide it.
+    #[prost(bytes = "bytes", optional, tag = "6")]
+    pub producers: ::core::option::Option<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct UnreadRequest {

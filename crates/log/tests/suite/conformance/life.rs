@@ -383,8 +383,7 @@ fn retain(rig: &mut Rig, model: &mut Model, change: impl Fn(&mut LogConfig)) {
 
 fn take_over(rig: &mut Rig, model: &mut Model) {
     let mut replica = Rig::new(rig.config.clone());
-    replica.log.reset_to(model.start).expect("reset");
-    replica.log.adopt_producers(&rig.log.producers_below(model.start)).expect("adopted");
+    replica.log.reset_with_producers(model.start, &rig.log.producers_below(model.start)).expect("adopted");
     for batch in read_all(&rig.log) {
         replica.log.append_as_follower(batch.bytes().clone(), NOW).expect("copied");
     }

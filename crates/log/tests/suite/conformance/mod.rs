@@ -24,6 +24,7 @@ mod journal;
 mod life;
 mod links;
 mod lost_segments;
+mod lost_snapshots;
 mod model;
 mod no_space;
 mod offline;

@@ -128,7 +128,7 @@ fn changes() -> Vec<Change> {
         change("reset with producers", plain, |rig| {
             let mut leader = Rig::new(LogConfig::default());
             leader.append(producer_batch(9, 0, 0, 50), 0);
-            as_text(rig.log.reset_to(50).and_then(|()| rig.log.adopt_producers(&leader.log.producers_below(50))))
+            as_text(rig.log.reset_with_producers(50, &leader.log.producers_below(50)))
         }),
         change("advance the start", plain, |rig| as_text(rig.log.advance_log_start_offset(19, NOW))),
         change("retention", aging, |rig| {

@@ -373,8 +373,7 @@ fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
         for again in [true, false] {
             let mut rig = Rig::new(LogConfig::default());
             rig.append(batch(1, 0), 1);
-            rig.log.reset_to(102).unwrap();
-            rig.log.adopt_producers(&handed_over(102)).unwrap();
+            rig.log.reset_with_producers(102, &handed_over(102)).unwrap();
             rig.log.assign_epoch_start(LeaderEpoch(2), 102).unwrap();
             rig.log.flush(NOW).unwrap();
             rig.fs.set_handles_left(files);
@@ -408,11 +407,14 @@ fn a_restarted_log_keeps_its_producers_without_file_descriptors() {
 
 /// A log with data to flush, whose producer snapshot could not be written for lack of disk space.
 fn with_a_snapshot_put_off() -> Rig {
-    let mut rig = Rig::new(LogConfig::default());
-    rig.log.reset_to(50).expect("begun anew");
-    rig.fs.set_capacity(Some(0));
-    rig.log.adopt_producers(&handed_over(50)).expect("put off");
-    rig.fs.set_capacity(None);
+    let with_fault_at = |skip| {
+        let mut rig = Rig::new(LogConfig::default());
+        let fault = Fault::Error(std::io::ErrorKind::StorageFull);
+        rig.fs.inject(FaultPlan { target: FaultTarget::Rename, skip, fault });
+        let is_reset = rig.log.reset_with_producers(50, &handed_over(50)).is_ok();
+        (is_reset && rig.content(&format!("{:020}.snapshot", 50)).is_empty()).then_some(rig)
+    };
+    let mut rig = (0..10).find_map(with_fault_at).expect("a fault hits the snapshot");
     rig.append(batch(1, 0), 1);
     rig
 }

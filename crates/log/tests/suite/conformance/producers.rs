@@ -339,12 +339,10 @@ fn producers_of_deleted_records_are_handed_over() {
     leader.append(producer_batch(6, 0, 2, 2), 0);
     let snapshot = leader.log.producers_below(4);
     let mut follower = Rig::new(LogConfig::default());
-    follower.log.reset_to(4).expect("reset");
-    // A snapshot for another offset, or an empty one, changes nothing.
-    follower.log.adopt_producers(&leader.log.producers_below(2)).expect("passed over");
-    follower.log.adopt_producers(b"").expect("passed over");
+    // A snapshot for another offset is ignored.
+    follower.log.reset_with_producers(4, &leader.log.producers_below(2)).expect("passed over");
     assert_eq!(follower.log.producer_count(), 0);
-    follower.log.adopt_producers(&snapshot).expect("adopted");
+    follower.log.reset_with_producers(4, &snapshot).expect("adopted");
     for _ in 0..2 {
         assert_eq!(follower.append(producer_batch(5, 0, 0, 2), 0).duplicate_of, Some((0, 1)));
         assert_eq!(follower.append(producer_batch(6, 0, 0, 2), 0).duplicate_of, Some((2, 3)));

@@ -3,10 +3,12 @@
 //! An [`attempt`] scans a reported segment, and fetches the missing offsets from other replicas or from object storage.
 //! The old segment is replaced only when the new one is complete and verified. If that is impossible, the replica
 //! leaves the ISR ([`recopy`]) and is copied again ([`replacing`]). [`unreadable`] retries replicas that could not be
-//! opened, and [`objects`] repairs tiered storage. The same task also reviews the quarantine.
+//! opened, [`producers`] replaces a lost producer snapshot, and [`objects`] repairs tiered storage. The same task also
+//! reviews the quarantine.
 
 mod attempt;
 mod objects;
+mod producers;
 mod recopy;
 pub(crate) mod replacing;
 pub(crate) mod unreadable;
@@ -19,7 +21,7 @@ use raftsman_types::{Offset, TopicIdPartition};
 
 use self::attempt::Attempt;
 use crate::integrity::blocking::blocking;
-use crate::integrity::findings::{Corruption, Findings, Obstacle, RepairStatus, SegmentKey};
+use crate::integrity::findings::{Corruption, Findings, LOST_SNAPSHOT, Obstacle, RepairStatus, SegmentKey};
 use crate::integrity::io::RepairIo;
 use crate::integrity::quarantine::expiry::{describe_quarantine, review_interval, review_quarantine};
 use crate::integrity::quarantine::trimming::trim_quarantine;
@@ -129,7 +131,13 @@ async fn attempt_repair(
     // were copied again from their leaders.
     repairs.retain(|(at, _), _| findings.has_any(*at));
     let mut attempt = Attempt { replicas, key, repair: repairs.remove(&key), may_skip };
-    let obstacle = match attempt.run().await {
+    let outcome = match key {
+        (at, LOST_SNAPSHOT) => {
+            producers::replace_lost_snapshot(replicas, at, attempt.may_skip.is_some()).await.map(|()| Vec::new())
+        }
+        _ => attempt.run().await,
+    };
+    let obstacle = match outcome {
         Ok(skipped) => {
             findings.remove(key);
             return skipped;

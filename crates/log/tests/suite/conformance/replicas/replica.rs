@@ -76,8 +76,7 @@ impl Replica {
 
     fn start_new_copy(&mut self, leader: &Log) {
         let start = leader.log_start_offset();
-        self.rig.log.reset_to(start).unwrap();
-        self.rig.log.adopt_producers(&leader.producers_below(start)).unwrap();
+        self.rig.log.reset_with_producers(start, &leader.producers_below(start)).unwrap();
         self.is_new_copy = true;
     }
 

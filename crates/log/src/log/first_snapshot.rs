@@ -1,0 +1,99 @@
+//! Replaces a corrupt producer snapshot at the start of the first segment.
+//!
+//! No replay can rebuild that snapshot, because its batches are deleted. Producers may still retry them. Each later
+//! producer state has the batches that can be retried, and so does another replica. Without a later state, the corrupt
+//! file stays until the repair, so that a restart finds the loss again.
+
+use bytes::Bytes;
+use raftsman_types::Offset;
+
+use super::Log;
+use super::partition_files::{list_snapshots, read_snapshot, remove_snapshot, snapshot_path};
+use crate::atomic_file::write_atomically;
+use crate::error::{LogError, StorageError};
+use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
+
+impl Log {
+    /// The offset below which the producers' batches are unknown, because the only snapshot of them is corrupt.
+    pub fn lost_snapshot(&self) -> Option<Offset> {
+        self.has_lost_snapshot.then(|| self.segments[0].base_offset)
+    }
+
+    /// Returns the replacement for another replica's [`lost_snapshot`](Log::lost_snapshot), if this log has it.
+    pub fn snapshot_for_repair(&self, offset: Offset) -> Option<Bytes> {
+        (offset <= self.log_end_offset && !self.lacks_producer_state()).then(|| self.producers_below(offset))
+    }
+
+    /// Durably replaces the lost snapshot at `offset`, and rebuilds the producer state. An empty `snapshot` has no
+    /// producers. Returns false if `snapshot` is invalid, or if the log lacks no snapshot at `offset`.
+    ///
+    /// # Errors
+    /// An I/O error. The log goes offline, unless a transient error prevents the write.
+    pub fn replace_lost_snapshot(&mut self, offset: Offset, snapshot: &[u8]) -> Result<bool, LogError> {
+        self.check_online()?;
+        let snapshot = match snapshot {
+            [] => encode_snapshot(&self.producers.below(offset, usize::MAX), offset, TransactionSeal::default()),
+            _ => snapshot.to_vec(),
+        };
+        if self.lost_snapshot() != Some(offset) || decode_snapshot(snapshot.clone(), offset).is_err() {
+            return Ok(false);
+        }
+        self.storage.reserve_files()?;
+        let written = self.write_only_snapshot(offset, &snapshot);
+        self.take_offline_unless_transient(written)?;
+        self.has_lost_snapshot = false;
+        let restored = self.restore_producers(vec![offset]).map_err(StorageError::into_permanent);
+        self.take_offline_on_error(restored)?;
+        Ok(true)
+    }
+
+    /// Removes the later snapshots first, because a replay has built them without the lost one.
+    fn write_only_snapshot(&mut self, offset: Offset, snapshot: &[u8]) -> Result<(), StorageError> {
+        let mut others = list_snapshots(&self.storage)?.into_iter().filter(|other| *other != offset);
+        others.try_for_each(|other| remove_snapshot(&self.storage, other))?;
+        self.side_files.remove_recovery_snapshot(&self.storage)?;
+        self.count_bytes_after(None);
+        self.storage.sync_directory()?;
+        write_atomically(&*self.storage.fs, &snapshot_path(&self.storage, offset), snapshot)
+    }
+
+    /// Like [`derive_first_snapshot`](Log::derive_first_snapshot), and replaces a corrupt file or records its loss.
+    pub(super) fn restore_first_snapshot(
+        &mut self,
+        snapshots: &[Offset],
+    ) -> Result<Option<ProducerSnapshot>, StorageError> {
+        let base = self.segments[0].base_offset;
+        let derived = self.encode_first_snapshot(snapshots)?;
+        if base > 0 && !self.has_lost_snapshot && snapshots.contains(&base) {
+            match &derived {
+                Some(snapshot) => self.side_files.sync_snapshot(&self.storage, base, snapshot)?,
+                None => self.has_lost_snapshot = true,
+            }
+        }
+        Ok(derived.and_then(|snapshot| decode_snapshot(snapshot, base).ok()))
+    }
+
+    /// Derives the snapshot from a later state. `snapshots` has the offsets of the `.snapshot` files.
+    pub(super) fn derive_first_snapshot(&self, snapshots: &[Offset]) -> Result<Option<ProducerSnapshot>, StorageError> {
+        let derived = self.encode_first_snapshot(snapshots)?;
+        Ok(derived.and_then(|snapshot| decode_snapshot(snapshot, self.segments[0].base_offset).ok()))
+    }
+
+    fn encode_first_snapshot(&self, snapshots: &[Offset]) -> Result<Option<Vec<u8>>, StorageError> {
+        let base = self.segments[0].base_offset;
+        if base == 0 {
+            return Ok(None);
+        }
+        let stored = snapshots.iter().find_map(|offset| read_snapshot(&self.storage, *offset).transpose());
+        let deleted = match stored.or_else(|| self.recovery_producers(base, Offset::MAX).transpose()).transpose()? {
+            Some(later) => {
+                let mut state = ProducerState::new(Some(&self.producers.budget().for_copy()));
+                later.load_into(&mut state, self.producers.budget().now());
+                state.below(base, usize::MAX)
+            }
+            None if self.producers.len() == 0 => return Ok(None),
+            None => self.producers.below(base, usize::MAX),
+        };
+        Ok(Some(encode_snapshot(&deleted, base, TransactionSeal::default())))
+    }
+}
