@@ -118,9 +118,9 @@ pub use fs::OpenFiles;
 pub use index::AbortedTransaction;
 pub use journal::{Journal, JournalCommit, PendingCommit};
 pub use log::{
-    AppendInfo, DeletedSegments, GroupFlush, JournalTicket, LargestTimestamp, Log, LogOpening, OpeningWork,
-    PreviousShutdown, ProducerWait, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict, SegmentScan,
-    SegmentScrub, SegmentSpan, SegmentTime, SnapshotDraft, TimestampLookup, Transfer,
+    AppendInfo, DeletedSegments, GroupFlush, JournalTicket, LOST_PRODUCERS, LargestTimestamp, Log, LogOpening,
+    OpeningWork, PreviousShutdown, ProducerWait, ReadData, Recovery, RetentionHold, SEGMENTS_PER_STEP, ScrubVerdict,
+    SegmentScan, SegmentScrub, SegmentSpan, SegmentTime, SnapshotDraft, TimestampLookup, Transfer,
 };
 pub use metrics::DirectoryMetrics;
 pub use producer::{ActiveProducer, PRODUCER_BYTES, ProducerBudget, RETRY_WINDOW_MS, TransactionMarker};

@@ -152,12 +152,12 @@ impl Log {
     /// offset. A reset clears the producer state, so this method puts that state back. It does so even if the reset
     /// fails, because the caller's retry could not recover the state.
     fn restart_with_producers(&mut self, start_offset: Offset) -> Result<(), StorageError> {
-        let producers = self.producers.take();
-        let begun = self.reset(start_offset, producers.len() > 0).map_err(|error| match error {
+        let (producers, has_lost_snapshot) = (self.producers.take(), self.has_lost_snapshot);
+        let begun = self.reset(start_offset, producers.len() > 0 || has_lost_snapshot).map_err(|error| match error {
             LogError::Storage(error) => error,
             other => StorageError::new("restart", &self.storage.directory, std::io::Error::other(other)),
         });
-        self.producers = producers;
+        (self.producers, self.has_lost_snapshot) = (producers, has_lost_snapshot);
         if self.offline.is_none() {
             // Write the producer snapshot again, because even a failed reset may have removed it.
             self.snapshot_producers()?;

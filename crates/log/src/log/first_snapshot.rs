@@ -8,10 +8,15 @@ use bytes::Bytes;
 use raftsman_types::Offset;
 
 use super::Log;
-use super::partition_files::{list_snapshots, read_snapshot, remove_snapshot, snapshot_path};
+use super::partition_files::{has_snapshot, list_snapshots, read_snapshot, remove_snapshot, snapshot_path};
 use crate::atomic_file::write_atomically;
-use crate::error::{LogError, StorageError};
+use crate::error::{IoContext, LogError, StorageError};
+use crate::fs::OpenMode;
 use crate::producer::{ProducerSnapshot, ProducerState, TransactionSeal, decode_snapshot, encode_snapshot};
+use crate::storage::LogStorage;
+
+/// What a log sends in place of producers that it has lost. It is no valid snapshot, so the receiver has lost them too.
+pub const LOST_PRODUCERS: &[u8] = b"lost";
 
 impl Log {
     /// The offset below which the producers' batches are unknown, because the only snapshot of them is corrupt.
@@ -19,9 +24,35 @@ impl Log {
         self.has_lost_snapshot.then(|| self.segments[0].base_offset)
     }
 
-    /// Returns the replacement for another replica's [`lost_snapshot`](Log::lost_snapshot), if this log has it.
+    /// Returns the replacement for another replica's [`lost_snapshot`](Log::lost_snapshot), or [`LOST_PRODUCERS`].
+    /// Returns `None` if this log has to catch up or to be repaired first.
     pub fn snapshot_for_repair(&self, offset: Offset) -> Option<Bytes> {
-        (offset <= self.log_end_offset && !self.lacks_producer_state()).then(|| self.producers_below(offset))
+        let is_complete = offset <= self.log_end_offset && !self.lacks_producer_state();
+        (is_complete || self.has_lost_snapshot).then(|| self.producers_below(offset))
+    }
+
+    /// Makes sure that a snapshot records the producers below segment `i`, which is or will be the first one. Returns
+    /// whether that needed a write.
+    pub(super) fn preserve_producers_below(&mut self, i: usize) -> Result<bool, StorageError> {
+        let base = self.segments[i].base_offset;
+        if self.has_lost_snapshot {
+            return match create_lost_snapshot(&self.storage, base) {
+                // A full disk needs the deletion more than the record of the loss.
+                Err(error) if error.is_out_of_space() => Ok(false),
+                created => created.map(|()| false),
+            };
+        }
+        // Recovery would take a snapshot after a gap of Kafka's for the sign of a lost segment.
+        let follows_gap = i > 0 && self.segments[i - 1].is_before_gap;
+        if base == 0 || follows_gap || self.lacks_producer_state() || read_snapshot(&self.storage, base)?.is_some() {
+            return Ok(false);
+        }
+        let producers = self.producers.below(base, usize::MAX);
+        if producers.len() == 0 && !has_snapshot(&self.storage, base)? {
+            return Ok(false);
+        }
+        let snapshot = encode_snapshot(&producers, base, TransactionSeal::default());
+        self.side_files.sync_snapshot(&self.storage, base, &snapshot).map(|()| true)
     }
 
     /// Durably replaces the lost snapshot at `offset`, and rebuilds the producer state. An empty `snapshot` has no
@@ -84,7 +115,8 @@ impl Log {
         if base == 0 {
             return Ok(None);
         }
-        let stored = snapshots.iter().find_map(|offset| read_snapshot(&self.storage, *offset).transpose());
+        let mut later = snapshots.iter().filter(|offset| **offset >= base);
+        let stored = later.find_map(|offset| read_snapshot(&self.storage, *offset).transpose());
         let deleted = match stored.or_else(|| self.recovery_producers(base, Offset::MAX).transpose()).transpose()? {
             Some(later) => {
                 let mut state = ProducerState::new(Some(&self.producers.budget().for_copy()));
@@ -96,4 +128,11 @@ impl Log {
         };
         Ok(Some(encode_snapshot(&deleted, base, TransactionSeal::default())))
     }
+}
+
+/// Durably creates an empty snapshot file, which counts as corrupt, unless there is a file already.
+pub(super) fn create_lost_snapshot(storage: &LogStorage, offset: Offset) -> Result<(), StorageError> {
+    let path = snapshot_path(storage, offset);
+    storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
+    storage.sync_directory()
 }

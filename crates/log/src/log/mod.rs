@@ -51,6 +51,7 @@ pub(crate) use partition_files::{
 pub(crate) use start_marker::restore_topic_id;
 
 pub use append::AppendInfo;
+pub use first_snapshot::LOST_PRODUCERS;
 pub use journalling::{GroupFlush, JournalTicket};
 pub use open::{LogOpening, OpeningWork, PreviousShutdown};
 pub use producer_wait::ProducerWait;

@@ -166,8 +166,8 @@ pub(super) fn remove_snapshot(storage: &LogStorage, offset: Offset) -> Result<()
     remove_if_exists(&*storage.fs, &snapshot_path(storage, offset))
 }
 
-/// Returns the newest readable snapshot at or below `limit`. Removes unreadable ones, except at the base offset
-/// of the first segment: see `first_snapshot`.
+/// Returns the newest readable snapshot at or below `limit`. Removes unreadable ones. One at the base offset of the
+/// first segment stays (see `first_snapshot`), and ends the search, because no replay could continue an older one.
 pub(super) fn load_snapshot(
     storage: &LogStorage,
     snapshots: &[Offset],
@@ -176,14 +176,13 @@ pub(super) fn load_snapshot(
 ) -> Result<Option<ProducerSnapshot>, StorageError> {
     for offset in snapshots.iter().rev().copied().filter(|offset| *offset <= limit) {
         let path = snapshot_path(storage, offset);
-        let Some(bytes) = read_rebuildable(&*storage.fs, &path)? else { continue };
-        match decode_snapshot(bytes, offset) {
-            Ok(snapshot) => return Ok(Some(snapshot)),
-            Err(reason) => {
+        match read_rebuildable(&*storage.fs, &path)?.map(|bytes| decode_snapshot(bytes, offset)) {
+            Some(Ok(snapshot)) => return Ok(Some(snapshot)),
+            _ if offset == first_base && offset > 0 => break,
+            None => {}
+            Some(Err(reason)) => {
                 tracing::info!(snapshot = %path.display(), reason, "rebuilding an incomplete or invalid producer snapshot");
-                if offset != first_base || offset == 0 {
-                    remove_snapshot(storage, offset)?;
-                }
+                remove_snapshot(storage, offset)?;
             }
         }
     }

@@ -52,9 +52,10 @@ impl Log {
         self.check_online()?;
         let mut restored = usize::from(self.restore_topic_id()?) + usize::from(self.restore_epoch_file()?);
         restored += usize::from(self.side_files.restore_start_marker(&self.storage)?);
+        restored += usize::from(self.preserve_producers_below(0)?);
         // Rebuild at most one snapshot per call: a log from Kafka may lack many snapshots, and each
         // costs a read of its segment.
-        let mut may_rebuild_snapshot = true;
+        let mut may_rebuild_snapshot = !self.has_lost_snapshot;
         for i in 0..self.segments.len() {
             let lacks_snapshot = may_rebuild_snapshot && self.lacks_snapshot_after(i)?;
             if lacks_snapshot || self.has_corrupt_transaction_index(i)? {

@@ -244,8 +244,12 @@ impl Log {
     pub(super) fn remove_segments_below_start(&mut self, now: WallTime) -> Result<(), StorageError> {
         self.record_start()?;
         let below = self.segments[1..].partition_point(|next| next.base_offset <= self.log_start_offset);
+        let count = below.min(SEGMENTS_PER_STEP);
+        if count > 0 {
+            self.preserve_producers_below(count)?;
+        }
         let mut removed = 0;
-        let outcome = (0..below.min(SEGMENTS_PER_STEP)).try_for_each(|i| {
+        let outcome = (0..count).try_for_each(|i| {
             let base_offset = self.segments[i].base_offset;
             let renamed = CleanedFiles { storage: &self.storage, base_offset }.rename("", ".deleted")?;
             self.schedule_deletion(renamed.into_paths(), now);

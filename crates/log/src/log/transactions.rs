@@ -8,6 +8,7 @@ use raftsman_records::{BatchHeader, RecordBatch};
 use raftsman_types::{Offset, ProducerEpoch, ProducerId};
 
 use super::Log;
+use super::first_snapshot::LOST_PRODUCERS;
 use super::partition_files::{list_snapshots, read_snapshot, remove_snapshot};
 use crate::atomic_file::remove_if_exists;
 use crate::cold_read::ColdRead;
@@ -174,6 +175,9 @@ impl Log {
     /// The leader sends it to a follower whose log starts at `offset`, because that follower never receives those
     /// batches.
     pub fn producers_below(&self, offset: Offset) -> Bytes {
+        if self.has_lost_snapshot {
+            return Bytes::from_static(LOST_PRODUCERS);
+        }
         let producers = self.producers.below(offset, MAX_TRANSFERRED_PRODUCERS);
         if producers.len() == 0 {
             return Bytes::new();
@@ -182,7 +186,7 @@ impl Log {
     }
 
     /// Like [`Log::reset_to`], and installs the producer state that the leader sent (see [`Log::producers_below`]), so
-    /// that this replica can detect duplicates of batches that it never received. An invalid snapshot is ignored. The
+    /// that this replica can detect duplicates of batches that it never received. An invalid snapshot counts as lost. The
     /// state is durable on return, unless the write hit a transient error, in which case the next flush retries it.
     ///
     /// # Errors
@@ -195,7 +199,8 @@ impl Log {
         match decode_snapshot(snapshot.to_vec(), at) {
             Ok(snapshot) => self.load_producers(snapshot)?,
             Err(reason) => {
-                tracing::warn!(log = %self.storage.directory.display(), "ignoring an invalid producer snapshot from the leader: {reason}");
+                tracing::warn!(log = %self.storage.directory.display(), "received no valid producer snapshot: {reason}");
+                self.has_lost_snapshot = true;
                 return Ok(());
             }
         }
@@ -205,7 +210,7 @@ impl Log {
     /// Writes a producer snapshot for a log that has producer state but no batches. The snapshot is at the log start
     /// offset. Without it, a restart would lose the producer state, because there are no batches to rebuild it from.
     pub(super) fn snapshot_producers(&mut self) -> Result<(), StorageError> {
-        if self.producers.len() == 0 {
+        if self.producers.len() == 0 || self.has_lost_snapshot {
             return Ok(());
         }
         let at = self.log_end_offset;

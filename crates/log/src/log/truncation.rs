@@ -1,10 +1,10 @@
 use raftsman_types::{Offset, WallTime};
 
 use super::Log;
-use super::partition_files::{Caps, list_snapshots, snapshot_path};
+use super::first_snapshot::create_lost_snapshot;
+use super::partition_files::{Caps, list_snapshots};
 use super::side_files::Change;
-use crate::error::{IoContext, LogError, ReadError, StorageError};
-use crate::fs::OpenMode;
+use crate::error::{LogError, ReadError, StorageError};
 use crate::segment::Segment;
 
 impl Log {
@@ -238,9 +238,7 @@ impl Log {
         let start = self.start_marker_at(start_offset);
         self.side_files.apply(&storage, Change { start, caps, ..Change::default() })?;
         if has_producers {
-            let path = snapshot_path(&storage, start_offset);
-            storage.fs.open(&path, OpenMode::Create).context("create", &path)?;
-            storage.sync_directory()?;
+            create_lost_snapshot(&storage, start_offset)?;
         }
         self.segments.push(Segment::create(&storage, start_offset, self.last_flush, &self.config)?);
         self.side_files.sync_directory(&storage)?;

@@ -53,12 +53,12 @@ impl Peer<'_> {
         })
     }
 
-    /// Requests the producer snapshot at `offset`. Returns `None` if the peer cannot provide it.
+    /// Requests the producer snapshot at `offset`.
     ///
     /// # Errors
-    /// As for [`Peer::read`].
-    pub async fn read_producers(&mut self, at: TopicIdPartition, offset: Offset) -> Result<Option<Bytes>, String> {
-        Ok(self.call(at, offset..offset, true).await?.producers)
+    /// The reason why the peer cannot provide it now.
+    pub async fn read_producers(&mut self, at: TopicIdPartition, offset: Offset) -> Result<Bytes, String> {
+        self.call(at, offset..offset, true).await?.producers.ok_or_else(|| "it cannot provide it yet".to_owned())
     }
 
     async fn call(

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 
 use bytes::Bytes;
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
-use raftsman_log::{PreviousShutdown, ProducerWait};
+use raftsman_log::{LOST_PRODUCERS, PreviousShutdown, ProducerWait};
 use raftsman_records::BatchHeader;
 use raftsman_types::{LeaderEpoch, MonotonicTime, Offset, ProducerId, WallTime};
 use rand::rngs::StdRng;
@@ -24,7 +24,13 @@ fn batch_at(offset: Offset) -> Bytes {
 
 fn filled(start: Offset, end: Offset) -> Rig {
     let mut rig = Rig::new(small_segments());
-    (0..start).for_each(|offset| _ = rig.append(batch_at(offset), 0));
+    for offset in 0..start {
+        if offset == start - 1 {
+            // The snapshot of this shutdown outlasts its segment.
+            rig.restart();
+        }
+        rig.append(batch_at(offset), 0);
+    }
     rig.log.roll_if_due(WallTime(i64::MAX / 2)).expect("rolled");
     (start..end).for_each(|offset| _ = rig.append(batch_at(offset), 0));
     rig.log.advance_log_start_offset(start, NOW).expect("advanced");
@@ -40,12 +46,21 @@ fn check_retries(rig: &mut Rig, end: Offset, seed: u64) {
     }
 }
 
+/// Like [`random_step`], and sometimes deletes all records first.
+fn step(rig: &mut Rig, random: &mut StdRng) {
+    if random.random_bool(0.3) {
+        rig.log.flush(NOW).expect("flushed");
+        rig.log.advance_log_start_offset(rig.log.log_end_offset(), NOW).expect("advanced");
+    }
+    random_step(rig, random);
+}
+
 /// Returns whether the history needed a repair.
 fn run_history(seed: u64) -> bool {
     let random = &mut StdRng::seed_from_u64(seed);
     let start = random.random_range(1..12);
     let end = start + random.random_range(0..12);
-    let (source, mut rig) = (filled(start, end), filled(start, end));
+    let (mut source, mut rig) = (filled(start, end), filled(start, end));
     close(&mut rig);
     for offset in base_offsets(&rig, ".snapshot").into_iter().filter(|_| random.random_bool(0.8)) {
         rig.replace(&format!("{offset:020}.snapshot"), b"damaged");
@@ -54,11 +69,15 @@ fn run_history(seed: u64) -> bool {
     open_for_repair(&mut rig, shutdown, end).expect("opened");
     for _ in 0..random.random_range(0..4) {
         check_retries(&mut rig, end, seed);
-        random_step(&mut rig, random);
+        step(&mut rig, random);
     }
     let lost = rig.log.lost_snapshot();
     if let Some(offset) = lost {
-        assert_eq!(rig.log.snapshot_for_repair(offset), None);
+        assert_eq!(rig.log.snapshot_for_repair(offset).as_deref(), Some(LOST_PRODUCERS));
+        let mut copy = Rig::new(small_segments());
+        copy.log.reset_with_producers(offset, &rig.log.producers_below(offset)).expect("reset");
+        assert_eq!(copy.log.lost_snapshot(), lost);
+        source.append_batches(usize::try_from(offset - end).unwrap_or(0), 1);
         let snapshot = source.log.snapshot_for_repair(offset).expect("a snapshot");
         assert!(!rig.log.replace_lost_snapshot(offset, b"damaged").expect("online"));
         let fault = Fault::Error(ErrorKind::StorageFull);
@@ -75,7 +94,7 @@ fn run_history(seed: u64) -> bool {
     for _ in 0..3 {
         assert!(!rig.log.lacks_producer_state(), "seed {seed}: producers wait after the repair");
         check_retries(&mut rig, end, seed);
-        random_step(&mut rig, random);
+        step(&mut rig, random);
     }
     lost.is_some()
 }
@@ -105,4 +124,15 @@ fn an_interrupted_reset_keeps_the_producers_or_knows_that_they_are_lost() {
         }
     }
     assert!(losses > 0);
+}
+
+#[test]
+fn a_scrub_rewrites_the_first_snapshot_from_memory() {
+    let mut rig = filled(5, 7);
+    rig.replace(&format!("{:020}.snapshot", 5), b"damaged");
+    rig.log.flush(NOW).expect("flushed");
+    assert_eq!(rig.log.restore_side_files().expect("restored"), 1);
+    open_for_repair(&mut rig, PreviousShutdown::Unclean, 7).expect("opened");
+    assert_eq!(rig.log.lost_snapshot(), None);
+    check_retries(&mut rig, 7, 0);
 }

@@ -339,7 +339,7 @@ fn producers_of_deleted_records_are_handed_over() {
     leader.append(producer_batch(6, 0, 2, 2), 0);
     let snapshot = leader.log.producers_below(4);
     let mut follower = Rig::new(LogConfig::default());
-    // A snapshot for another offset is ignored.
+    // A snapshot for another offset counts as lost.
     follower.log.reset_with_producers(4, &leader.log.producers_below(2)).expect("passed over");
     assert_eq!(follower.log.producer_count(), 0);
     follower.log.reset_with_producers(4, &snapshot).expect("adopted");

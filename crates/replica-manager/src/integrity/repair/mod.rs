@@ -132,9 +132,7 @@ async fn attempt_repair(
     repairs.retain(|(at, _), _| findings.has_any(*at));
     let mut attempt = Attempt { replicas, key, repair: repairs.remove(&key), may_skip };
     let outcome = match key {
-        (at, LOST_SNAPSHOT) => {
-            producers::replace_lost_snapshot(replicas, at, attempt.may_skip.is_some()).await.map(|()| Vec::new())
-        }
+        (at, LOST_SNAPSHOT) => producers::replace_lost_snapshot(replicas, at).await.map(|()| Vec::new()),
         _ => attempt.run().await,
     };
     let obstacle = match outcome {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use raftsman_log::LOST_PRODUCERS;
 use raftsman_metadata::PartitionImage;
 use raftsman_types::{Offset, TopicIdPartition};
 
@@ -15,11 +16,7 @@ use crate::replicas::Replicas;
 const MAX_ATTEMPTS: u32 = 35;
 
 /// Makes one attempt. If no replica can provide the snapshot, the log forgets the producers of its deleted batches.
-pub(super) async fn replace_lost_snapshot(
-    replicas: &Arc<Replicas>,
-    at: TopicIdPartition,
-    may_skip: bool,
-) -> Result<(), Obstacle> {
+pub(super) async fn replace_lost_snapshot(replicas: &Arc<Replicas>, at: TopicIdPartition) -> Result<(), Obstacle> {
     let core = &replicas.core;
     let Some(partition) = replicas.partitions.get(at) else { return Ok(()) };
     let replica = Arc::clone(&partition);
@@ -28,7 +25,7 @@ pub(super) async fn replace_lost_snapshot(
     let state = core.current_image().and_then(|image| image.partition(at).cloned());
     let state = state.ok_or_else(|| Obstacle::Waiting("the broker has no current metadata".to_owned()))?;
     let snapshot = match fetch(replicas, at, &state, offset).await {
-        Err(_) if may_skip || core.findings.failed_attempts((at, LOST_SNAPSHOT)) >= MAX_ATTEMPTS => None,
+        Err(_) if core.findings.failed_attempts((at, LOST_SNAPSHOT)) >= MAX_ATTEMPTS => None,
         fetched => fetched.map_err(Obstacle::Waiting)?,
     };
     let (replica, content) = (Arc::clone(&partition), snapshot.clone().unwrap_or_default());
@@ -65,8 +62,8 @@ async fn fetch(
             false => Err("it is not in sync".to_owned()),
         };
         match read {
-            Ok(None) => {}
-            Ok(snapshot) => return Ok(snapshot),
+            Ok(snapshot) if snapshot == LOST_PRODUCERS => {}
+            Ok(snapshot) => return Ok(Some(snapshot)),
             Err(reason) => outcome = Err(format!("broker {id} may have the snapshot, but {reason}")),
         }
     }
