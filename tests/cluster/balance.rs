@@ -96,3 +96,20 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     wait_until("the limits to go", WAIT_TIMEOUT, || limits(&tools).is_empty());
     load.stop_and_check();
 }
+
+#[test]
+fn the_replicas_of_a_lost_broker_are_rebuilt_and_health_reports_it() {
+    // This machine's disk may be nearly full.
+    let settings = [("balancer.lost.broker.timeout.ms", "3000"), ("balancer.max.disk.usage.percent", "100")];
+    let options = ClusterOptions { dedicated_controllers: 1, ..ClusterOptions::new(4, &settings) };
+    let mut cluster = ProcessCluster::start(&options);
+    let tools = cluster.tools();
+    tools.run("kafka-topics", &["--create", "--topic", TOPIC, "--replica-assignment", "1:2:4,4:3:1"]).expect("a topic");
+    let load = Load::start(cluster.bootstrap_servers(), LoadOptions { max_in_flight: 1, ..LoadOptions::new(TOPIC, 2) });
+    cluster.node(4).kill();
+    wait_until_held(&tools, [(1, 2), (2, 2), (3, 2)]);
+    wait_until("health to advise unregistering the broker", WAIT_TIMEOUT, || {
+        tools.run("health", &[]).is_ok_and(|report| report.contains("kafka-cluster unregister --id 4"))
+    });
+    load.stop_and_check();
+}

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_types::BrokerId;
@@ -10,10 +11,18 @@ pub struct Cluster {
     pub partitions: Vec<Partition>,
 }
 
+impl Cluster {
+    /// The number of racks that these replicas are known to span.
+    pub fn count_racks(&self, replicas: &[BrokerId]) -> usize {
+        let holders = self.brokers.iter().filter(|broker| replicas.contains(&broker.id));
+        BTreeSet::from_iter(holders.filter_map(|broker| broker.rack.as_ref())).len()
+    }
+}
+
 #[derive(Debug, Clone, PartialEq)]
 pub struct Broker {
     pub id: BrokerId,
-    /// Racks count only if all brokers that are present have one, as in Kafka.
+    /// A broker without a rack may stand in any, so it adds none to a partition.
     pub rack: Option<Arc<str>>,
     pub availability: BrokerAvailability,
     /// The most bytes of replicas that the broker's disks may hold, if that is known.
@@ -25,13 +34,17 @@ pub struct Broker {
 pub enum BrokerAvailability {
     /// The broker can take replicas and give some away.
     Present,
-    /// The broker gives replicas away, but gets none.
+    /// The broker gives replicas away, but an operator has excluded it from new ones.
     Cordoned,
+    /// The broker gives replicas away, but gets none until it has recovered.
+    Impaired,
     /// The broker is fenced or stopping. Its replicas stay where they are, because it may come
     /// back.
     Away,
     /// The broker has to be emptied, whether it is alive or not.
     Leaving,
+    /// The broker has been away for too long. Nobody has asked to empty it, so no partition gives up a rack for that.
+    Lost,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

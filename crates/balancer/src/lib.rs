@@ -4,13 +4,14 @@
 //!
 //! # Rules
 //!
-//! - A partition keeps its number of replicas, and never ends up in fewer racks than before.
-//!   Only [`add_replicas`] raises the number.
-//! - Decommissioned brokers are drained. Brokers that are down or cordoned get nothing.
+//! - A partition keeps its number of replicas. Only [`add_replicas`] raises the number.
+//! - It ends up in fewer racks only if all brokers that could prevent that are leaving or cordoned.
+//! - Decommissioned and lost brokers are drained, and full disks are relieved. Brokers that are
+//!   down, cordoned, impaired or full get nothing.
 //! - Apart from that, a replica moves only if the gain in evenness exceeds the cost. The cost grows
 //!   with the replica's size, so the load ends up nearly even, not exactly.
 //! - Whether a move is worth it depends only on where the replicas are. A plan ends when no such
-//!   move is left, so the next plan for the same cluster is empty.
+//!   move is left, so the next plan is empty, unless this one has freed space on a full broker.
 //!
 //! Reading order: `cluster` (what goes in), `plan` (the order of the steps), `placement` (the state
 //! that they change, and what a move is worth), then a file for each step.
@@ -23,6 +24,7 @@ mod moves;
 mod placement;
 mod plan;
 mod racks;
+mod relieve;
 mod replicate;
 mod space;
 mod spread;
@@ -32,6 +34,6 @@ mod tests;
 pub use cluster::{Broker, BrokerAvailability, Cluster, Partition};
 pub use load::{Load, loads};
 pub use moves::{Move, Reason};
-pub use plan::{Plan, plan, plan_step};
+pub use plan::{Plan, Stuck, plan, plan_relief, plan_repair, plan_step};
 pub use replicate::add_replicas;
 pub use space::{MAX_BYTES, Space};

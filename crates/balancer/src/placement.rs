@@ -1,3 +1,4 @@
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
@@ -39,10 +40,11 @@ pub(crate) struct Placement<'a> {
 pub(crate) struct PlacedBroker {
     pub id: BrokerId,
     pub availability: BrokerAvailability,
-    /// The index of its rack. If racks count, a broker without a known rack gets an index of its
-    /// own.
-    pub rack: usize,
+    /// The index of its rack.
+    pub rack: Option<usize>,
     pub capacity: u64,
+    /// Whether it had no space at the start. Moves run concurrently, so none can rely on the space that another frees.
+    was_full: bool,
     /// Its capacity, relative to the average.
     share: f64,
     pub bytes: u64,
@@ -88,7 +90,12 @@ impl PlacedBroker {
 
     /// Whether replicas may leave it to even out the load.
     pub fn gives(&self) -> bool {
-        matches!(self.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned)
+        use BrokerAvailability::{Cordoned, Impaired, Present};
+        matches!(self.availability, Present | Cordoned | Impaired)
+    }
+
+    pub fn is_emptied(&self) -> bool {
+        matches!(self.availability, BrokerAvailability::Leaving | BrokerAvailability::Lost)
     }
 }
 
@@ -103,6 +110,7 @@ impl<'a> Placement<'a> {
                 brokers[*id].add(at, &cluster.partitions[at]);
             }
         }
+        brokers.iter_mut().for_each(|broker| broker.was_full = broker.bytes >= broker.capacity);
         let counted = || brokers.iter().filter(|b| b.availability != BrokerAvailability::Away);
         let sharing = brokers.iter().filter(|b| b.gives()).count().max(1) as f64;
         let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(MIN_AVERAGE_BYTES);
@@ -187,26 +195,37 @@ impl<'a> Placement<'a> {
     pub fn fits(&self, at: usize, to: usize) -> bool {
         let holder = &self.brokers[to];
         let bytes = holder.bytes.saturating_add(self.partition(at).bytes);
-        holder.takes() && bytes <= holder.capacity && !self.replicas[at].contains(&to)
+        holder.takes() && !holder.was_full && bytes <= holder.capacity && !self.replicas[at].contains(&to)
     }
 
     /// In how many racks the partition would be after the move.
     pub fn racks_after(&self, at: usize, from: usize, to: usize) -> usize {
-        let replicas = &self.replicas[at];
-        let rack = |id: usize| self.brokers[if id == from { to } else { id }].rack;
-        let is_first = |i: &usize| replicas[..*i].iter().all(|other| rack(*other) != rack(replicas[*i]));
-        (0..replicas.len()).filter(is_first).count()
+        self.count_racks(self.replicas[at].iter().map(|id| if *id == from { to } else { *id }))
     }
 
     pub fn racks_of(&self, at: usize) -> usize {
-        self.replicas[at].first().map_or(0, |first| self.racks_after(at, *first, *first))
+        self.count_racks(self.replicas[at].iter().copied())
+    }
+
+    pub fn original_racks(&self, at: usize) -> usize {
+        self.count_racks(self.original[at].iter().copied())
+    }
+
+    fn count_racks(&self, replicas: impl Iterator<Item = usize> + Clone) -> usize {
+        let racks = replicas.filter_map(|id| self.brokers[id].rack);
+        racks.clone().enumerate().filter(|(i, rack)| racks.clone().take(*i).all(|other| other != *rack)).count()
     }
 
     /// Whether the partition stays in as many racks as now.
     pub fn keeps_racks(&self, at: usize, from: usize, to: usize) -> bool {
-        let rack = |id: usize| self.brokers[id].rack;
-        let is_used = |rack_of: usize| self.replicas[at].iter().any(|id| *id != from && rack(*id) == rack(rack_of));
-        rack(from) == rack(to) || !is_used(to) || is_used(from)
+        self.racks_after(at, from, to) >= self.racks_of(at)
+    }
+
+    /// The least loaded of the brokers that can take the replica and leave the partition in the most racks.
+    pub fn best_target(&self, at: usize, from: usize) -> Option<usize> {
+        let candidates = (0..self.brokers.len()).filter(|to| self.fits(at, *to));
+        let ranked = candidates.map(|to| (Reverse(self.racks_after(at, from, to)), self.pressure(to), to));
+        ranked.min_by(|one, other| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1))).map(|(_, _, to)| to)
     }
 
     /// Moves a replica. The new one takes the old one's place in the order.
@@ -279,7 +298,6 @@ impl<'a> Placement<'a> {
 /// All brokers, including those that are not listed but appear in a partition's replicas.
 fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
     let present = || cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
-    let by_rack = present().all(|b| b.rack.is_some());
     let names: BTreeSet<&str> = cluster.brokers.iter().filter_map(|b| b.rack.as_deref()).collect();
     let names: Vec<&str> = names.into_iter().collect();
     let average_capacity = average_capacity(present().map(|b| b.capacity));
@@ -287,8 +305,9 @@ fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
     let empty = PlacedBroker {
         id: BrokerId::NONE,
         availability: BrokerAvailability::Away,
-        rack: 0,
+        rack: None,
         capacity: u64::MAX,
+        was_full: false,
         share: 1.0,
         bytes: 0,
         held: Vec::new(),
@@ -302,7 +321,7 @@ fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
         holders.push(PlacedBroker {
             id: broker.id,
             availability: broker.availability,
-            rack: if by_rack { rack.unwrap_or(names.len() + holders.len()) } else { 0 },
+            rack,
             capacity: broker.capacity.unwrap_or(u64::MAX),
             // The lower limit keeps the load of a broker without any capacity finite.
             share: share.max(0.01),
@@ -312,10 +331,7 @@ fn holders(cluster: &Cluster) -> Vec<PlacedBroker> {
     let listed: BTreeSet<BrokerId> = cluster.brokers.iter().map(|b| b.id).collect();
     let named = cluster.partitions.iter().flat_map(|p| &p.replicas).copied();
     let unlisted: BTreeSet<BrokerId> = named.filter(|id| !listed.contains(id)).collect();
-    for id in unlisted {
-        let rack = if by_rack { names.len() + holders.len() } else { 0 };
-        holders.push(PlacedBroker { id, rack, ..empty.clone() });
-    }
+    holders.extend(unlisted.into_iter().map(|id| PlacedBroker { id, ..empty.clone() }));
     holders
 }
 

@@ -1,7 +1,7 @@
 use raftsman_types::BrokerId;
 
 use crate::placement::Placement;
-use crate::{Cluster, Move, drain, leaders, racks, spread};
+use crate::{Cluster, Move, drain, leaders, racks, relieve, spread};
 
 /// The most rounds of planning. The steps are repeated because a later one can free space for an
 /// earlier one.
@@ -11,8 +11,31 @@ const MAX_ROUNDS: usize = 16;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Plan {
     pub moves: Vec<Move>,
-    /// Partitions that have to stay on a leaving broker, because no other one can take them.
-    pub stuck: Vec<(usize, BrokerId)>,
+    pub stuck: Vec<Stuck>,
+}
+
+/// A replica that has to stay on a leaving or lost broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stuck {
+    /// The partition's index in [`Cluster::partitions`].
+    pub partition: usize,
+    pub broker: BrokerId,
+    /// Whether the partition would span fewer racks on any broker that can take it. Otherwise, none can.
+    pub would_lose_rack: bool,
+}
+
+/// Plans at most `most` moves that rebuild the replicas of lost brokers, and nothing else.
+pub fn plan_repair(cluster: &Cluster, most: usize) -> Plan {
+    let mut placement = Placement::new(cluster, most);
+    drain::drain(&mut placement);
+    Plan { moves: placement.moved().collect(), stuck: drain::stuck(&placement) }
+}
+
+/// Plans at most `most` moves off disks that are too full, and nothing else.
+pub fn plan_relief(cluster: &Cluster, most: usize) -> Vec<Move> {
+    let mut placement = Placement::new(cluster, most);
+    relieve::relieve(&mut placement);
+    placement.moved().collect()
 }
 
 /// Plans all moves that are worth it.
@@ -28,6 +51,7 @@ pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
         let before = placement.changes();
         drain::drain(&mut placement);
         racks::separate(&mut placement);
+        relieve::relieve(&mut placement);
         spread::spread(&mut placement);
         if placement.is_full() || placement.changes() == before || round == MAX_ROUNDS {
             break;

@@ -6,8 +6,9 @@ use crate::Reason;
 use crate::placement::Placement;
 
 pub(crate) fn separate(placement: &mut Placement<'_>) {
-    let racks: BTreeSet<usize> = placement.brokers().iter().filter(|b| b.takes()).map(|b| b.rack).collect();
-    if racks.len() < 2 {
+    // A broker without a rack may stand in the missing one, so that moves would only crowd the brokers that have racks.
+    let racks: Option<BTreeSet<usize>> = placement.brokers().iter().filter(|b| b.takes()).map(|b| b.rack).collect();
+    if racks.is_none_or(|racks| racks.len() < 2) {
         return;
     }
     for at in 0..placement.partitions() {
@@ -26,7 +27,7 @@ pub(crate) fn separate(placement: &mut Placement<'_>) {
 fn into_another_rack(placement: &Placement<'_>, at: usize) -> Option<(usize, usize)> {
     let brokers = placement.brokers();
     let replicas = placement.replicas(at);
-    let in_rack = |rack: usize| replicas.iter().filter(|id| brokers[**id].rack == rack).count();
+    let in_rack = |rack: Option<usize>| replicas.iter().filter(|id| brokers[**id].rack == rack).count();
     let pressure = |id: &usize| placement.pressure(*id);
     let shared = replicas.iter().copied().filter(|id| brokers[*id].gives() && in_rack(brokers[*id].rack) > 1);
     let free = (0..brokers.len()).filter(|to| in_rack(brokers[*to].rack) == 0 && placement.fits(at, *to));

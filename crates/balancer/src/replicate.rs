@@ -22,6 +22,6 @@ fn best_broker(placement: &Placement<'_>, at: usize) -> Option<usize> {
     let brokers = placement.brokers();
     let in_rack = |to: usize| placement.replicas(at).iter().filter(|id| brokers[**id].rack == brokers[to].rack).count();
     let candidates = (0..brokers.len()).filter(|to| placement.fits(at, *to));
-    candidates
-        .min_by(|a, b| in_rack(*a).cmp(&in_rack(*b)).then(placement.pressure(*a).total_cmp(&placement.pressure(*b))))
+    let rank = |to: usize| (in_rack(to), brokers[to].rack.is_none());
+    candidates.min_by(|a, b| rank(*a).cmp(&rank(*b)).then(placement.pressure(*a).total_cmp(&placement.pressure(*b))))
 }

@@ -1,7 +1,7 @@
 //! Evens out bytes and replicas.
 
+use crate::Reason;
 use crate::placement::{MIN_GAIN, Placement};
-use crate::{BrokerAvailability, Reason};
 
 /// Moves replicas from the fullest broker to the emptiest until no move is worth it.
 pub(crate) fn spread(placement: &mut Placement<'_>) {
@@ -87,8 +87,8 @@ pub(crate) fn take_back(placement: &mut Placement<'_>) {
 fn can_return(placement: &Placement<'_>, at: usize, from: usize, home: usize) -> bool {
     let holder = &placement.brokers()[home];
     let has_space = holder.capacity.saturating_sub(holder.bytes) >= placement.partition(at).bytes;
-    holder.availability != BrokerAvailability::Leaving
+    !holder.is_emptied()
         && has_space
         && placement.gain(at, from, home).total() >= -MIN_GAIN
-        && placement.racks_after(at, from, home) >= placement.racks_of(at)
+        && placement.keeps_racks(at, from, home)
 }

@@ -8,7 +8,8 @@ use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 
 use crate::placement::{MIN_AVERAGE_BYTES, average_capacity};
-use crate::{Broker, BrokerAvailability, Cluster, Load, Move, Partition, Plan, Reason, loads, plan, plan_step};
+use crate::{Broker, BrokerAvailability, Cluster, Load, Move, Partition, Plan, Reason, Stuck};
+use crate::{loads, plan, plan_relief, plan_repair, plan_step};
 
 const CLUSTERS: u64 = 2_000;
 const MIB: u64 = 1 << 20;
@@ -30,13 +31,15 @@ fn draw(seed: u64) -> Cluster {
     let has_capacities = rng.random_bool(0.3);
     let brokers: Vec<Broker> = (1..=count)
         .map(|id| {
-            let availability = match rng.random_range(0..20) {
+            let availability = match rng.random_range(0..25) {
                 0 => BrokerAvailability::Away,
                 1 => BrokerAvailability::Cordoned,
                 2 => BrokerAvailability::Leaving,
+                3 => BrokerAvailability::Impaired,
+                4 => BrokerAvailability::Lost,
                 _ => BrokerAvailability::Present,
             };
-            let rack = (!racks.is_empty()).then(|| racks[rng.random_range(0..racks.len())]);
+            let rack = (!racks.is_empty() && rng.random_bool(0.95)).then(|| racks[rng.random_range(0..racks.len())]);
             let capacity = has_capacities.then(|| rng.random_range(2_000..20_000) * MIB);
             Broker { capacity, ..broker(id, rack, availability) }
         })
@@ -83,10 +86,13 @@ fn holders(cluster: &Cluster) -> BTreeMap<BrokerId, &Broker> {
     cluster.brokers.iter().map(|broker| (broker.id, broker)).collect()
 }
 
-/// In how many racks these replicas are, if racks count in the cluster.
-fn racks(cluster: &Cluster, replicas: &[BrokerId]) -> usize {
-    let holders = holders(cluster);
-    replicas.iter().filter_map(|id| holders[id].rack.clone()).collect::<BTreeSet<_>>().len()
+fn is_emptied(broker: &Broker) -> bool {
+    matches!(broker.availability, BrokerAvailability::Leaving | BrokerAvailability::Lost)
+}
+
+fn full_brokers(cluster: &Cluster) -> BTreeSet<BrokerId> {
+    let loads = loads(cluster, &[]);
+    cluster.brokers.iter().filter(|b| b.capacity.is_some_and(|most| loads[&b.id].bytes >= most)).map(|b| b.id).collect()
 }
 
 /// The unevenness of the cluster, as defined in `placement`.
@@ -96,10 +102,7 @@ fn unevenness(cluster: &Cluster) -> f64 {
     let present = cluster.brokers.iter().filter(|b| b.availability == BrokerAvailability::Present);
     let average_capacity = average_capacity(present.map(|b| b.capacity));
     let counted = || loads.iter().filter(|(id, _)| holders[id].availability != BrokerAvailability::Away);
-    let sharing = cluster
-        .brokers
-        .iter()
-        .filter(|b| matches!(b.availability, BrokerAvailability::Present | BrokerAvailability::Cordoned));
+    let sharing = cluster.brokers.iter().filter(|b| !is_emptied(b) && b.availability != BrokerAvailability::Away);
     let sharing = sharing.count().max(1) as f64;
     let bytes = counted().map(|(_, load)| load.bytes).sum::<u64>() as f64 / sharing;
     let bytes = bytes.max(MIN_AVERAGE_BYTES);
@@ -127,13 +130,17 @@ fn check_partition(cluster: &Cluster, moved: &Move) {
     assert!(!before.is_pinned, "a pinned partition moves: {moved:?}");
     for id in moved.replicas.iter().filter(|id| !before.replicas.contains(id)) {
         assert_eq!(holders[id].availability, BrokerAvailability::Present, "{id} gets a replica: {moved:?}");
+        assert!(!full_brokers(cluster).contains(id), "{id} is full: {moved:?}");
     }
     for id in before.replicas.iter().filter(|id| !moved.replicas.contains(id)) {
         assert_ne!(holders[id].availability, BrokerAvailability::Away, "{id} may come back: {moved:?}");
     }
     let leaves = before.replicas.iter().any(|id| holders[id].availability == BrokerAvailability::Leaving);
-    let (racks_before, racks_after) = (racks(cluster, &before.replicas), racks(cluster, &moved.replicas));
-    assert!(leaves || racks_after >= racks_before, "fewer racks than before: {moved:?}");
+    let has_new_rack = |b: &Broker| b.rack.is_some() && moved.replicas.iter().all(|id| holders[id].rack != b.rack);
+    let stays = |b: &&Broker| !is_emptied(b) && b.availability != BrokerAvailability::Cordoned;
+    let is_asked = leaves && !cluster.brokers.iter().filter(stays).any(has_new_rack);
+    let keeps_racks = cluster.count_racks(&moved.replicas) >= cluster.count_racks(&before.replicas);
+    assert!(keeps_racks || is_asked, "fewer racks than before: {moved:?}");
     if moved.reason == Reason::Leaders {
         assert_eq!(distinct, before.replicas.iter().copied().collect(), "data moves for a leader: {moved:?}");
     }
@@ -142,13 +149,17 @@ fn check_partition(cluster: &Cluster, moved: &Move) {
 /// A leaving broker keeps only the replicas that no other broker can take.
 fn check_drained(cluster: &Cluster, plan: &Plan) {
     let next = after(cluster, &plan.moves);
-    let loads = loads(&next, &[]);
+    let (loads, full) = (loads(&next, &[]), full_brokers(cluster));
     for (at, partition) in next.partitions.iter().enumerate().filter(|(_, partition)| !partition.is_pinned) {
         for id in &partition.replicas {
-            let is_leaving = holders(cluster)[id].availability == BrokerAvailability::Leaving;
-            assert_eq!(is_leaving, plan.stuck.contains(&(at, *id)), "partition {at} on broker {id}");
+            let is_leaving = is_emptied(holders(cluster)[id]);
+            let is_stuck = plan.stuck.iter().any(|stuck| (stuck.partition, stuck.broker) == (at, *id));
+            assert_eq!(is_leaving, is_stuck, "partition {at} on broker {id}");
+            let with = |to| Vec::from_iter(partition.replicas.iter().map(|it| if it == id { to } else { *it }));
             let takes = |b: &&Broker| {
                 b.availability == BrokerAvailability::Present
+                    && !full.contains(&b.id)
+                    && cluster.count_racks(&with(b.id)) >= cluster.count_racks(&cluster.partitions[at].replicas)
                     && !partition.replicas.contains(&b.id)
                     && b.capacity.is_none_or(|capacity| loads[&b.id].bytes + partition.bytes <= capacity)
             };
@@ -169,7 +180,7 @@ fn every_plan_keeps_the_rules() {
         made.moves.iter().for_each(|moved| check_partition(&cluster, moved));
         check_drained(&cluster, &made);
         let again = plan(&after(&cluster, &made.moves));
-        assert_eq!(again.moves, [], "a second plan still finds something to move");
+        assert!(again.moves.is_empty() || !full_brokers(&cluster).is_empty(), "a second plan has {:?}", again.moves);
     }
 }
 
@@ -184,7 +195,7 @@ fn every_move_is_a_gain() {
             let before = &cluster.partitions[moved.partition].replicas;
             // A move that also brings replicas into more racks is a gain in any case.
             matches!(moved.reason, Reason::Bytes | Reason::Replicas | Reason::Topic)
-                && racks(&cluster, &moved.replicas) <= racks(&cluster, before)
+                && cluster.count_racks(&moved.replicas) <= cluster.count_racks(before)
         };
         for at in (0..moves.len()).filter(|at| evens_out(&moves[*at])) {
             let mut others = moves.clone();
@@ -286,7 +297,8 @@ fn a_small_cluster_is_planned_as_a_person_would() {
 
     let cluster = Cluster { brokers: three(leaving), partitions: vec![partition(&[3], 10), partition(&[1, 2, 3], 10)] };
     let drained = plan(&cluster);
-    assert_eq!(drained.stuck, [(1, BrokerId(3))], "two brokers cannot have three replicas");
+    let stuck = Stuck { partition: 1, broker: BrokerId(3), would_lose_rack: false };
+    assert_eq!(drained.stuck, [stuck], "two brokers cannot have three replicas");
     let reasons: Vec<Reason> = drained.moves.iter().map(|moved| moved.reason).collect();
     assert_eq!(reasons, [Reason::Drain, Reason::Leaders], "broker 1 would lead both");
 
@@ -313,4 +325,35 @@ fn replicas_are_added_on_available_brokers_in_other_racks() {
     };
     assert_eq!(added(&[0, 1, 2], 2), [[1, 3], [1, 4]]);
     assert_eq!(added(&[2], 5), [[1, 3, 4, 2]]);
+}
+
+#[test]
+fn a_drain_waits_for_a_broker_that_keeps_the_rack() {
+    use BrokerAvailability::{Away, Cordoned, Leaving, Lost, Present};
+    for (emptied, neighbor, target) in
+        [(Leaving, Present, Some(5)), (Leaving, Away, None), (Leaving, Cordoned, Some(2)), (Lost, Cordoned, None)]
+    {
+        let brokers = [(1, "a", Present), (2, "a", Present), (3, "b", Present), (4, "c", emptied), (5, "c", neighbor)];
+        let brokers = brokers.map(|(id, rack, availability)| broker(id, Some(rack), availability)).into();
+        let planned = plan(&Cluster { brokers, partitions: vec![partition(&[1, 3, 4], 0)] });
+        assert_eq!(planned.moves.first().map(|moved| moved.replicas[2].0), target, "{emptied:?} beside {neighbor:?}");
+        assert_eq!(planned.stuck.first().map(|stuck| stuck.would_lose_rack), target.is_none().then_some(true));
+    }
+}
+
+#[test]
+fn a_repair_begins_with_the_fewest_survivors_and_moves_nothing_else() {
+    let availability = |id| if id == 1 { BrokerAvailability::Lost } else { BrokerAvailability::Present };
+    let brokers = (1..=5).map(|id| broker(id, None, availability(id))).collect();
+    let partitions = [vec![partition(&[1, 2, 3], 9), partition(&[1, 2], 1)], vec![partition(&[2], 0); 20]].concat();
+    let moves = plan_repair(&Cluster { brokers, partitions }, 10).moves;
+    assert_eq!(Vec::from_iter(moves.iter().map(|moved| moved.partition)), [1, 0]);
+}
+
+#[test]
+fn a_full_disk_gives_up_the_smallest_replica_that_suffices() {
+    let with = |id, capacity| Broker { capacity: Some(capacity), ..broker(id, None, BrokerAvailability::Present) };
+    let partitions = [100, 30, 5].map(|bytes| partition(&[1], bytes)).into();
+    let moves = plan_relief(&Cluster { brokers: vec![with(1, 120), with(2, 120)], partitions }, 10);
+    assert_eq!(moves, [Move { partition: 1, replicas: vec![BrokerId(2)], reason: Reason::Disk }]);
 }

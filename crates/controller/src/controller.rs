@@ -124,7 +124,7 @@ impl Controller {
         let (quorum, states) = readiness.recv().map_err(stopped_early)??;
         let weak_quorum = Arc::downgrade(&quorum);
         let metrics =
-            ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), recovery, loads.failure.clone());
+            ControllerMetrics::new(weak_quorum.clone(), health_receiver.clone(), recovery, loads.status.clone());
         let driver =
             Driver::run(quorum, actor, loads, Workers { decisions, background }, input_receiver, states, active);
         let (_, actor_thread) = spawn("controller", Box::pin(driver))?;

@@ -7,10 +7,11 @@ use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
+use crate::decide::RepairReport;
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures, Restoration};
 use crate::readiness::Recovery;
-use crate::service::SurveyFailure;
+use crate::service::BalancerStatus;
 
 /// How long to wait for Raft's metrics. A timeout is needed because Raft does not respond while its disk hangs.
 const RAFT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -21,7 +22,7 @@ pub struct ControllerMetrics {
     quorum: Weak<Quorum>,
     health: watch::Receiver<ControllerHealth>,
     recovery: Arc<Mutex<Recovery>>,
-    survey_failure: SurveyFailure,
+    balancer: BalancerStatus,
 }
 
 #[derive(Debug, Clone)]
@@ -58,9 +59,9 @@ impl ControllerMetrics {
         quorum: Weak<Quorum>,
         health: watch::Receiver<ControllerHealth>,
         recovery: Arc<Mutex<Recovery>>,
-        survey_failure: SurveyFailure,
+        balancer: BalancerStatus,
     ) -> ControllerMetrics {
-        ControllerMetrics { quorum, health, recovery, survey_failure }
+        ControllerMetrics { quorum, health, recovery, balancer }
     }
 
     /// The quorum's members, with the hosts and ports that they have reported.
@@ -71,7 +72,16 @@ impl ControllerMetrics {
 
     /// Returns the broker and the cause if the balancer could not learn the sizes of a broker's replicas.
     pub fn why_balancer_lacks_sizes(&self) -> Option<String> {
-        self.survey_failure.current()
+        self.balancer.survey_failure()
+    }
+
+    /// The state of the repair for each broker that has been down for a while. Only the active controller has any.
+    pub fn repairs(&self) -> Vec<RepairReport> {
+        let mut reports = self.balancer.repairs();
+        let image = (!reports.is_empty()).then(|| self.image()).flatten().unwrap_or_default();
+        let is_active = self.health.borrow().is_active;
+        reports.retain(|it| is_active && image.broker(it.broker).is_some() && !image.is_active(it.broker));
+        reports
     }
 
     /// Returns the controller's metadata image, or `None` if the controller has stopped. The image is empty until the

@@ -20,6 +20,7 @@ mod redundancy;
 mod report;
 #[cfg(test)]
 mod tests;
+mod zones;
 
 use std::time::Duration;
 
@@ -135,6 +136,10 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
     if is_stale {
         report.unconfirmed = leaders::unconfirmed(&view.topics, &nodes.responsive);
     }
+    let zones = zones::Zones::of(&view.cluster);
+    report.conditions.extend(zones.conditions(&quorum));
+    report.zones = zones.line(&quorum, &view.topics, min_in_sync.as_ref().filter(|_| !is_stale));
+    report.excuse_replaced_brokers(&view.topics);
     report.responsive = nodes.responsive;
     report.quorum = Some(quorum);
     Ok(report)

@@ -19,7 +19,7 @@ const HEARD_WITHIN: Duration = Duration::from_millis(500);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Quorum {
     Known {
-        voters: usize,
+        voters: Vec<i32>,
         leader: i32,
         /// Node IDs, with their addresses if these are known.
         missing: Vec<(i32, Option<String>)>,
@@ -66,7 +66,9 @@ impl Quorum {
     /// How many more voters may fail while a majority is left.
     pub fn spare_voters(&self) -> Option<usize> {
         match self {
-            Quorum::Known { voters, missing, .. } => Some((voters - missing.len()).saturating_sub(voters / 2 + 1)),
+            Quorum::Known { voters, missing, .. } => {
+                Some((voters.len() - missing.len()).saturating_sub(voters.len() / 2 + 1))
+            }
             Quorum::Denied(_) | Quorum::Unsupported(_) => None,
             Quorum::Silent(_) => Some(0),
         }
@@ -99,6 +101,7 @@ impl Quorum {
                     None => id.to_string(),
                 });
                 let named = if missing.is_empty() { "none".to_owned() } else { names.collect::<Vec<_>>().join(", ") };
+                let voters = voters.len();
                 format!("Quorum: {} of {voters} voters\tActive: {leader}\tMissing: {named}", voters - missing.len())
             }
             Quorum::Denied(why) | Quorum::Unsupported(why) | Quorum::Silent(why) => format!("Quorum: unknown ({why})"),
@@ -170,7 +173,7 @@ fn judge(quorum: &QuorumDescription, present: &BTreeSet<i32>) -> Quorum {
     let address = |id: i32| quorum.endpoints.get(&id)?.first().map(|it| join_host_port(&it.host, it.port));
     let missing = quorum.voters.iter().map(|voter| voter.node_id).filter(|id| !present.contains(id));
     Quorum::Known {
-        voters: quorum.voters.len(),
+        voters: quorum.voters.iter().map(|voter| voter.node_id).collect(),
         leader: quorum.leader_id,
         missing: missing.map(|id| (id, address(id))).collect(),
     }
@@ -208,14 +211,14 @@ mod tests {
     #[test]
     fn a_voter_that_is_no_longer_listed_need_not_be_started() {
         let reports = NodeReports { controllers: [1, 2, 3].into(), ..NodeReports::default() };
-        let quorum = Quorum::Known { voters: 5, leader: 1, missing: vec![(3, None), (4, None)] };
+        let quorum = Quorum::Known { voters: (1..=5).collect(), leader: 1, missing: vec![(3, None), (4, None)] };
         let remedies = Vec::from_iter(quorum.conditions(&reports).into_iter().map(|condition| condition.remedy));
         assert!(matches!(&remedies[..], [None, Some(remedy)] if remedy.contains("removing")), "{remedies:?}");
     }
 
     #[test]
     fn voters_are_not_blamed_for_a_server_that_stops_during_the_check() {
-        let found = Quorum::Known { voters: 3, leader: 1, missing: vec![(2, None), (3, None)] };
+        let found = Quorum::Known { voters: (1..=3).collect(), leader: 1, missing: vec![(2, None), (3, None)] };
         assert!(matches!(found.clone().interrupted_after(ASK_EVERY), Quorum::Silent(_)));
         assert_eq!(found.clone().interrupted_after(HEARD_WITHIN), found);
     }

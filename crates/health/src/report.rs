@@ -2,8 +2,8 @@ use std::collections::BTreeSet;
 
 use raftsman_client::{ClusterDescription, Metadata, NodeDescription, PartitionMetadata};
 use raftsman_conditions::table::{
-    BROKEN_LINK, BROKER_DOWN, DEMOTED, DISK_HUNG, HIDDEN, MAINTENANCE, NO_CONTROLLER, OFFLINE, STALE_METADATA,
-    UNDER_MIN_ISR, UNDER_REPLICATED, UNSERVED, VOTER_MISSING,
+    BROKEN_LINK, BROKER_DOWN, BROKER_REPLACED, DEMOTED, DISK_HUNG, HIDDEN, MAINTENANCE, NO_CONTROLLER, OFFLINE,
+    STALE_METADATA, UNDER_MIN_ISR, UNDER_REPLICATED, UNSERVED, VOTER_MISSING,
 };
 use raftsman_conditions::{Condition, Finding, Kind, Line, Remedy, Severity, diagnose};
 use raftsman_types::listed;
@@ -55,6 +55,7 @@ pub struct Report {
     pub(crate) quorum: Option<Quorum>,
     /// How many brokers may fail, if that is known.
     pub(crate) spare_replicas: Option<usize>,
+    pub(crate) zones: Option<String>,
 }
 
 /// Whether the metadata alone shows this kind, so that [`Report::of`] has it too.
@@ -113,12 +114,22 @@ impl Report {
             strictness: Strictness::default(),
             quorum: None,
             spare_replicas: None,
+            zones: None,
         }
     }
 
     pub(crate) fn add_below_min_in_sync(&mut self, partitions: &[String]) {
         self.below_min_in_sync = partitions.len();
         self.conditions.extend(about_partitions(&UNDER_MIN_ISR, partitions));
+    }
+
+    /// Once the controller has replaced a lost broker, a fenced broker without replicas is no problem.
+    pub(crate) fn excuse_replaced_brokers(&mut self, topics: &Metadata) {
+        if self.has(&BROKER_REPLACED) {
+            let partitions = topics.topics.values().flat_map(|topic| &topic.partitions);
+            let holders = BTreeSet::from_iter(partitions.flat_map(|partition| &partition.replicas));
+            self.conditions.retain(|it| it.kind != &BROKER_DOWN || it.node.is_none_or(|id| holders.contains(&id.0)));
+        }
     }
 
     pub fn is_well(&self) -> bool {
@@ -215,6 +226,7 @@ impl Report {
         if let Some(quorum) = &self.quorum {
             lines.extend([quorum.line(), self.survival(quorum)]);
         }
+        lines.extend(self.zones.clone());
         lines.iter().map(|line| printable(line)).collect()
     }
 

@@ -92,7 +92,7 @@ fn failed_and_full_directories_are_named() {
 
 #[test]
 fn a_leader_that_does_not_serve_is_not_ok() {
-    let quorum = Quorum::Known { voters: 3, leader: 1, missing: Vec::new() };
+    let quorum = Quorum::Known { voters: (1..=3).collect(), leader: 1, missing: Vec::new() };
     let mut report = Report { spare_replicas: Some(2), ..with_quorum(healthy_with([]), quorum) };
     assert_eq!(printed(&report)[1..], ["Failures it survives: 1\tOf voters: 1\tOf brokers: 2", "OK"]);
     report.conditions.push(Condition::new(&UNSERVED, "t-0"));
@@ -134,7 +134,7 @@ fn a_node_is_up_only_on_current_evidence() {
     ] {
         let cluster = ClusterDescription { is_stale, ..cluster(false, Some(2)) };
         let report = Report::of(&cluster, &topics(Some(2), &[1, 2]));
-        let mut report = with_quorum(report, Quorum::Known { voters: 5, leader: 3, missing });
+        let mut report = with_quorum(report, Quorum::Known { voters: (1..=5).collect(), leader: 3, missing });
         report.responsive.insert(1);
         let lines = report.lines(&cluster);
         assert_eq!([0, 1, 2, lines.len() - 1].map(|index| lines[index].rsplit(": ").next().unwrap()), expected);
@@ -176,7 +176,7 @@ fn nodes_are_listed_in_order() {
 #[test]
 fn a_dead_broker_comes_first_and_hides_no_other_finding() {
     let topics = topics(Some(1), &[1]);
-    let quorum = Quorum::Known { voters: 3, leader: 1, missing: vec![(2, None)] };
+    let quorum = Quorum::Known { voters: (1..=3).collect(), leader: 1, missing: vec![(2, None)] };
     let mut report = with_quorum(Report::of(&cluster(true, Some(1)), &topics), quorum);
     report.conditions.push(Condition::new(&LINK_ERROR, "east"));
     report.add_below_min_in_sync(&below_min_in_sync(&topics, &[("t".to_owned(), "2".to_owned())].into()));

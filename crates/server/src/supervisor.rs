@@ -237,6 +237,10 @@ async fn report_conditions(
         let failure = thread::check_limit().err().map(|error| format!("node {node} cannot start a thread: {error}"));
         Vec::from_iter(failure.map(|message| Condition::new(&THREADS_EXHAUSTED, message)))
     });
+    let metrics = controller.cloned().map(Arc::new);
+    if let Some(metrics) = &metrics {
+        conditions.watch(metrics, crate::conditions::lost_brokers::conditions);
+    }
     services::report_closed_listeners(conditions, config, security);
     signing_keys::watch(conditions, node, &security.listeners);
     if let Some(threads) = broker.and_then(BrokerHandle::network_threads) {

@@ -296,6 +296,8 @@ fn config_records(
         };
         let mut settings = Settings::clone(settings);
         if resource.resource_type == ConfigResourceType::Broker {
+            // The takeover has set it, and Kafka rebuilds no replicas either.
+            settings.remove(node::BALANCER_LOST_BROKER_TIMEOUT_MS.name());
             convert_for_kafka(&mut settings, findings);
         }
         for (key, value) in &settings {

@@ -21,7 +21,7 @@ pub async fn warn_of_votes(client: &Client, brokers: &[i32], servers: &str) {
 /// Cordons all log directories of the brokers (KIP-1066), so that neither new topics nor a balancer fill them again. A
 /// broker that cannot be emptied is still needed, so it is not cordoned.
 pub async fn cordon(client: &Client, brokers: &[i32], planned: &Plan, servers: &str) {
-    for id in brokers.iter().filter(|id| planned.stuck.iter().all(|(_, broker)| *broker != BrokerId(**id))) {
+    for id in brokers.iter().filter(|id| planned.stuck.iter().all(|stuck| stuck.broker != BrokerId(**id))) {
         let resource = ConfigResource { kind: ResourceKind::Broker, name: id.to_string() };
         match client.alter_configs(&resource, &[ConfigChange::Set(CORDONED.to_owned(), "*".to_owned())]).await {
             Ok(()) => say_cordoned(*id, servers),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use raftsman_balancer::{Plan, Reason, plan};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count, say};
-use raftsman_client::{Client, ElectionType};
+use raftsman_client::{Client, ElectionType, Metadata};
 use raftsman_types::{BrokerId, TopicPartition, listed};
 
 use super::BalanceArguments;
@@ -35,6 +35,9 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
     let mut planned = survey.plan();
     tables::show(&survey, &planned);
     drain::cordon(client, &arguments.drain, &planned, servers).await;
+    if let left @ 1.. = take_back(client, &survey.obsolete).await? {
+        return Err(Failure::Message(format!("{} to a drained broker cannot be cancelled.", count(left, "move"))));
+    }
     let (mut plans, mut throttles) = (1, Throttles::open(client, false).await?);
     let has_leftovers = !throttles.is_empty();
     let others = throttles.other_topics(client).await?;
@@ -53,7 +56,7 @@ pub async fn execute(client: &Client, arguments: &BalanceArguments, servers: &st
             run.progress.end();
             return run.abandon(ended, &throttles).await;
         }
-        if run.moved == 0 {
+        if run.moved == 0 && !run.has_dead_target {
             throttles.undo(client).await?;
             return Err(Failure::Message("Nothing could be moved.".to_owned()));
         }
@@ -103,11 +106,11 @@ fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments
     if plan(&survey.cluster).moves.iter().any(|moved| survey.leaderless.contains(&moved.partition)) {
         say!("\nThe cluster is balanced, except for partitions without a leader.");
         code = ExitCode::FAILURE;
-    } else {
+    } else if planned.stuck.is_empty() {
         say!("\nThe cluster is balanced.");
     }
     for id in &arguments.drain {
-        let left = planned.stuck.iter().filter(|(_, broker)| *broker == BrokerId(*id)).count();
+        let left = Vec::from_iter(planned.stuck.iter().filter(|stuck| stuck.broker == BrokerId(*id)));
         let holds = |at: &&usize| survey.cluster.partitions[**at].replicas.contains(&BrokerId(*id));
         let mut leaderless = survey.leaderless.iter().filter(holds).map(|at| &survey.partitions[*at]);
         if let Some(first) = leaderless.next() {
@@ -117,8 +120,15 @@ fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments
                 count(1 + leaderless.count(), "partition")
             );
             code = ExitCode::FAILURE;
-        } else if left > 0 {
-            say!("Broker {id} keeps {}, which no other broker can take.", count(left, "replica"));
+        } else if left.iter().any(|stuck| stuck.would_lose_rack) {
+            say!(
+                "Broker {id} keeps {}, because partitions would span fewer racks. The other brokers of its rack are \
+                 down or full: repair them, or add them to --drain.",
+                count(left.len(), "replica")
+            );
+            code = ExitCode::FAILURE;
+        } else if !left.is_empty() {
+            say!("Broker {id} keeps {}, which no other broker can take.", count(left.len(), "replica"));
             code = ExitCode::FAILURE;
         } else if survey.cluster.partitions.iter().all(|partition| !partition.replicas.contains(&BrokerId(*id))) {
             say!(
@@ -195,6 +205,10 @@ struct PlanExecution<'a> {
     partial_bytes: u64,
     measured: Instant,
     progress: Progress,
+    /// Since when each broker that is to receive a replica has been down.
+    down_since: BTreeMap<i32, Instant>,
+    /// Whether moves were cancelled because their target is down, so that another plan is needed.
+    has_dead_target: bool,
 }
 
 impl<'a> PlanExecution<'a> {
@@ -216,6 +230,8 @@ impl<'a> PlanExecution<'a> {
             partial_bytes: 0,
             measured: Instant::now(),
             progress: Progress::new(0),
+            down_since: BTreeMap::new(),
+            has_dead_target: false,
         };
         for moved in &survey.moving {
             let moving =
@@ -363,6 +379,27 @@ impl<'a> PlanExecution<'a> {
                 )));
             }
         }
+        self.cancel_moves_to_dead_brokers(&metadata).await
+    }
+
+    /// Cancels the moves to brokers that have been down for a long time, and drops the rest of the plan.
+    async fn cancel_moves_to_dead_brokers(&mut self, metadata: &Metadata) -> Result<(), Failure> {
+        let down =
+            self.under_way.values().flat_map(|moving| &moving.to).filter(|id| !metadata.brokers.contains_key(id));
+        let since = |id: &i32| (*id, self.down_since.get(id).copied().unwrap_or_else(Instant::now));
+        self.down_since = down.map(since).collect();
+        let Some((id, _)) = self.down_since.iter().find(|(_, since)| since.elapsed() > WAIT_TIMEOUT) else {
+            return Ok(());
+        };
+        let doomed = self.under_way.iter().filter(|(_, moving)| moving.to.contains(id)).map(|(at, _)| at.clone());
+        let doomed = BTreeSet::from_iter(doomed);
+        if take_back(self.client, &doomed).await? > 0 {
+            return Err(Failure::Message(format!("Broker {id} is down, and the moves to it cannot be cancelled.")));
+        }
+        complain!("Broker {id} has been down for {WAIT_TIMEOUT:?}, so its new replicas are planned again.");
+        self.under_way.retain(|at, _| !doomed.contains(at));
+        self.partitions -= doomed.len() + self.waiting.drain(..).len();
+        self.has_dead_target = true;
         Ok(())
     }
 

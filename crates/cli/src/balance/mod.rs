@@ -47,7 +47,7 @@ pub fn run(arguments: &BalanceArguments) -> Result<ExitCode, Failure> {
             let planned = survey.plan();
             tables::show(&survey, &planned);
             drain::warn_of_votes(&client, &arguments.drain, connection.bootstrap_server()?).await;
-            if !planned.moves.is_empty() {
+            if !planned.moves.is_empty() || !survey.obsolete.is_empty() {
                 say!("\nNothing has moved yet: --execute does it, --throttle limits how fast.");
             }
             Ok(ExitCode::SUCCESS)

@@ -24,6 +24,8 @@ pub struct ClusterSnapshot {
     pub partitions: Vec<TopicPartition>,
     /// The reassignments that are already in progress. Their replicas are counted on the destination brokers.
     pub moving: Vec<Reassignment>,
+    /// The reassignments to a broker that is to be drained. They count as cancelled.
+    pub obsolete: BTreeSet<TopicPartition>,
     /// The positions of the partitions that have no leader. Nobody can copy them.
     pub leaderless: BTreeSet<usize>,
     /// How full each broker's disks are, where that is known.
@@ -143,8 +145,15 @@ fn survey(
         let size = sizes.entry(at).or_default();
         *size = (*size).max(*bytes).min(MAX_BYTES);
     }
-    let targets: BTreeMap<&TopicPartition, Vec<i32>> = moving.iter().map(|moved| (&moved.at, target(moved))).collect();
+    let (obsolete, moving): (Vec<_>, Vec<_>) =
+        moving.into_iter().partition(|moved| moved.adding.iter().any(|id| leaving.contains(id)));
+    let without = |moved: &Reassignment, ids: &[i32]| {
+        (moved.at.clone(), Vec::from_iter(moved.replicas.iter().copied().filter(|id| !ids.contains(id))))
+    };
+    let mut targets = BTreeMap::from_iter(moving.iter().map(|moved| without(moved, &moved.removing)));
+    targets.extend(obsolete.iter().map(|moved| without(moved, &moved.adding)));
     let mut found = ClusterSnapshot {
+        obsolete: obsolete.into_iter().map(|moved| moved.at).collect(),
         disks: disks.iter().filter_map(|(id, of)| Some((BrokerId(*id), space(of)?))).collect(),
         max_disk_usage,
         ..ClusterSnapshot::default()
@@ -154,7 +163,8 @@ fn survey(
         for partition in &topic.partitions {
             let at = TopicPartition { topic: name.clone(), partition: partition.index };
             let replicas = targets.get(&at).unwrap_or(&partition.replicas).iter().copied().map(BrokerId).collect();
-            let (bytes, is_pinned) = (sizes.get(&at).copied().unwrap_or(0), targets.contains_key(&at));
+            let bytes = sizes.get(&at).copied().unwrap_or(0);
+            let is_pinned = targets.contains_key(&at) && !found.obsolete.contains(&at);
             if partition.leader.is_none() {
                 found.leaderless.insert(found.partitions.len());
             }
@@ -162,6 +172,17 @@ fn survey(
             found.partitions.push(at);
         }
     }
+    found.moving = moving;
+    add_brokers(found, metadata, registered, disks, leaving)
+}
+
+fn add_brokers(
+    mut found: ClusterSnapshot,
+    metadata: &Metadata,
+    registered: &[RegisteredBroker],
+    disks: &BTreeMap<i32, Vec<Disk>>,
+    leaving: &[i32],
+) -> Result<ClusterSnapshot, Failure> {
     let held = found.cluster.partitions.iter().flat_map(|partition| &partition.replicas);
     let registered_ids = registered.iter().map(|broker| broker.node_id);
     let ids: BTreeSet<i32> =
@@ -180,23 +201,18 @@ fn survey(
             _ if leaving.contains(&id) => BrokerAvailability::Leaving,
             _ if is_away => BrokerAvailability::Away,
             Some(disks) if disks.iter().any(|disk| !disk.is_cordoned) => BrokerAvailability::Present,
-            _ => BrokerAvailability::Cordoned,
+            Some(disks) if !disks.is_empty() => BrokerAvailability::Cordoned,
+            _ => BrokerAvailability::Impaired,
         };
-        let (rack, capacity) = (rack.map(Arc::from), held.and_then(|disks| capacity(disks, max_disk_usage)));
+        let (rack, capacity) = (rack.map(Arc::from), held.and_then(|disks| capacity(disks, found.max_disk_usage)));
         found.cluster.brokers.push(Broker { id: BrokerId(id), rack, availability, capacity });
     }
-    found.moving = moving;
     if !found.cluster.brokers.iter().any(|broker| broker.availability == BrokerAvailability::Present) {
         return Err(Failure::Message(
             "No broker could take a replica: all are draining, offline or cordoned.".to_owned(),
         ));
     }
     Ok(found)
-}
-
-/// The replicas that a partition will have once its reassignment has finished.
-fn target(moved: &Reassignment) -> Vec<i32> {
-    moved.replicas.iter().copied().filter(|id| !moved.removing.contains(id)).collect()
 }
 
 /// How full these disks are, if the server tells.
@@ -254,7 +270,7 @@ mod tests {
         let cordoned = Disk { is_cordoned: true, ..disk(&[], 900) };
         let disks =
             [(1, vec![disk(&[(0, 50)], 900), disk(&[(2, 30)], 900)]), (2, vec![cordoned]), (3, vec![disk(&[], 0)])];
-        let moved = Reassignment { at: at(2), replicas: vec![3, 1, 2], adding: vec![3], removing: vec![2] };
+        let moved = Reassignment { at: at(2), replicas: vec![4, 1, 2], adding: vec![4], removing: vec![2] };
         let found = survey(&metadata, &[fenced], vec![moved], &disks.into(), (95, &[3])).unwrap();
         let standings: Vec<(i32, BrokerAvailability)> =
             found.cluster.brokers.iter().map(|b| (b.id.0, b.availability)).collect();
@@ -270,8 +286,18 @@ mod tests {
         assert_eq!(found.bytes(&at(0)), 50);
         assert_eq!(found.moving.len(), 1);
         let moved = &found.cluster.partitions[2];
-        assert_eq!((moved.is_pinned, &*moved.replicas), (true, &[BrokerId(3), BrokerId(1)][..]));
+        assert_eq!((moved.is_pinned, &*moved.replicas), (true, &[BrokerId(4), BrokerId(1)][..]));
         assert_eq!(plan(&found.cluster).moves.len(), 1, "broker 3 gives partition 1 away");
+    }
+
+    #[test]
+    fn a_move_to_a_drained_broker_counts_as_cancelled_and_a_silent_broker_is_not_cordoned() {
+        let moved = Reassignment { at: at(0), replicas: vec![3, 1], adding: vec![3], removing: vec![1] };
+        let disks = [(1, vec![disk(&[], 900)])].into();
+        let found = survey(&metadata(&[1, 2, 3], &[&[3, 1]]), &[], vec![moved], &disks, (95, &[3])).unwrap();
+        assert_eq!((found.moving.len(), &found.obsolete), (0, &[at(0)].into()));
+        assert_eq!(found.cluster.partitions[0].replicas, [BrokerId(1)]);
+        assert_eq!(found.cluster.brokers[1].availability, BrokerAvailability::Impaired);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What a plan looks like: the brokers before and after, and the moves with their reasons.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, loads};
 use raftsman_cli_support::kafka::{Table, TableStyle};
@@ -22,8 +22,11 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
             count(survey.moving.len(), "partition")
         );
     }
+    if !survey.obsolete.is_empty() {
+        say!("\nThe drain cancels {} to the brokers that leave.", count(survey.obsolete.len(), "move"));
+    }
     if plan.moves.is_empty() {
-        say!("\nNothing has to move.");
+        say!("\nNothing {} move.", if plan.stuck.is_empty() { "has to" } else { "can" });
     } else {
         say!("");
         moves(survey, &plan.moves).print();
@@ -32,15 +35,34 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
         }
         say!("\n{}", summary(survey, plan));
     }
-    for (broker, used) in full(survey) {
+    let receivers = BTreeSet::from_iter(plan.moves.iter().flat_map(|moved| changes(survey, moved).1));
+    for (broker, used) in full(survey).filter(|(broker, _)| !receivers.contains(broker)) {
         let allowed = survey.max_disk_usage;
         say!("Broker {broker} gets nothing: its disks are {used}% full, and --max-disk-usage is {allowed}%.");
     }
-    for (at, broker) in plan.stuck.iter().take(MAX_ROWS) {
-        say!("{} has to stay on broker {broker}: no other broker can take it.", survey.partitions[*at]);
+    explain_racks(survey, plan);
+    for stuck in plan.stuck.iter().take(MAX_ROWS) {
+        let why = if stuck.would_lose_rack { "it would lose a rack" } else { "no other broker can take it" };
+        say!("{} has to stay on broker {}: {why}.", survey.partitions[stuck.partition], stuck.broker);
     }
     if plan.stuck.len() > MAX_ROWS {
         say!("... and {} more", plan.stuck.len() - MAX_ROWS);
+    }
+}
+
+fn explain_racks(survey: &ClusterSnapshot, plan: &Plan) {
+    let cluster = &survey.cluster;
+    let present = || cluster.brokers.iter().filter(|broker| broker.availability == BrokerAvailability::Present);
+    if present().any(|broker| broker.rack.is_some()) {
+        for Broker { id, .. } in present().filter(|broker| broker.rack.is_none()) {
+            say!("Broker {id} has no broker.rack, so it gets no replica that is the only one in its rack.");
+        }
+    }
+    let loses_rack = |moved: &&Move| {
+        cluster.count_racks(&moved.replicas) < cluster.count_racks(&cluster.partitions[moved.partition].replicas)
+    };
+    if let narrowed @ 1.. = plan.moves.iter().filter(loses_rack).count() {
+        say!("{} will span fewer racks, because a rack's last broker leaves.", count(narrowed, "partition"));
     }
 }
 
@@ -111,7 +133,8 @@ fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Lo
     let state = match broker.availability {
         BrokerAvailability::Present => "",
         BrokerAvailability::Cordoned => "cordoned",
-        BrokerAvailability::Away => "away",
+        BrokerAvailability::Impaired => "unknown",
+        BrokerAvailability::Away | BrokerAvailability::Lost => "away",
         BrokerAvailability::Leaving => "leaves",
     };
     [

@@ -28,6 +28,8 @@ pub struct NodeDescription {
     pub host: String,
     /// The advertised port.
     pub port: i32,
+    /// The broker's `broker.rack`.
+    pub rack: Option<String>,
     /// Whether the controller has fenced the broker.
     pub is_fenced: bool,
     /// Why the controller has demoted the broker, if it has.
@@ -79,6 +81,7 @@ impl Client {
             node_id: b.broker_id,
             host: b.host.to_string(),
             port: b.port,
+            rack: b.rack.as_deref().map(str::to_owned),
             is_fenced: b.is_fenced,
             demotion_reason: b.demotion_reason.as_deref().map(str::to_owned),
             demotion_cause: b.demotion_cause.as_deref().map(str::to_owned),

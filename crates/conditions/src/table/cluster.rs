@@ -54,6 +54,16 @@ kinds! {
         causes: &[&VOTER_MISSING, &OFFLINE, &UNDER_MIN_ISR, &DEMOTED, &UNRESPONSIVE],
         alerts: &["RaftsmanNodeDown", "RaftsmanNodeMissing", "RaftsmanNotReady"],
     }
+    BROKER_REPAIR = Warning "broker-repair" "A broker's replicas have to be rebuilt" {
+        line: Labelled("Rebuild"),
+        remedy: "Start the broker, or wait for the other brokers. If the finding names an obstacle, remove it",
+        page: "scaling#lost-brokers",
+    }
+    BROKER_REPLACED = Warning "broker-replaced" "A lost broker is no longer needed" {
+        line: Advice,
+        remedy: "Unregister it with the printed command, or start it and run `raftsman balance --execute`",
+        page: "scaling#lost-brokers",
+    }
     UNREACHABLE = Critical "unreachable" "Clients on this host cannot reach a broker" {
         line: Each("Unreachable broker"),
         remedy: "Check that the broker runs. Then check the firewall, DNS and its `advertised.listeners`",
@@ -136,6 +146,16 @@ kinds! {
         line: Advice,
         remedy: "Separate them with `raftsman balance --execute`",
         page: "scaling",
+    }
+    MISSING_RACK = Warning "missing-rack" "Only some brokers have a rack" {
+        line: Advice,
+        remedy: "Set `broker.rack` on the others, and restart them",
+        page: "scaling#racks",
+    }
+    QUORUM_IN_ONE_RACK = Warning "quorum-in-one-rack" "The quorum depends on one rack" {
+        line: Advice,
+        remedy: "Add a controller in another rack, and remove one from this rack",
+        page: "scaling#racks",
     }
     METADATA_LEVEL = Warning "metadata-level" "An upgrade is not finalized" {
         line: Advice,

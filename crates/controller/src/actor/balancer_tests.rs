@@ -6,7 +6,7 @@ use raftsman_types::Caller;
 
 use super::tests::{Bench, create, create_on, register};
 use super::*;
-use crate::decide::{Forwarded, KafkaRequest, LoadFigures, propose_moves};
+use crate::decide::{Absences, Forwarded, KafkaRequest, LoadFigures, PlanRequest, propose_moves};
 use crate::heartbeat::{SessionEvent, StreamId};
 
 fn switch_balancer(bench: &mut Bench, value: &str) {
@@ -20,8 +20,8 @@ fn switch_balancer(bench: &mut Bench, value: &str) {
     bench.commit_all();
 }
 
-/// Advances the clock by `ms` while brokers 1 and 2 send heartbeats. Returns the image of each `Effect::PlanMoves`.
-fn plans_within(bench: &mut Bench, ms: u64) -> Vec<MetadataImage> {
+/// Advances the clock by `ms` while brokers 1 and 2 send heartbeats. Returns the request of each `Effect::PlanMoves`.
+fn plans_within(bench: &mut Bench, ms: u64) -> Vec<PlanRequest> {
     for _ in 0..ms / 500 {
         bench.now += 500;
         for broker in [1, 2] {
@@ -32,7 +32,7 @@ fn plans_within(bench: &mut Bench, ms: u64) -> Vec<MetadataImage> {
         bench.commit_all();
     }
     let effects = std::mem::take(&mut bench.other).into_iter();
-    effects.filter_map(|effect| if let Effect::PlanMoves(image) = effect { Some(*image) } else { None }).collect()
+    effects.filter_map(|effect| if let Effect::PlanMoves(request) = effect { Some(*request) } else { None }).collect()
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn the_balancer_plans_while_it_is_on_and_cancels_its_moves_when_it_is_switched_o
     switch_balancer(&mut bench, "true");
     let asked = plans_within(&mut bench, 20_000);
     assert_eq!(asked.len(), 1, "one plan at a time");
-    let moves = propose_moves(&asked[0], &LoadFigures::default());
+    let moves = propose_moves(&asked[0], &LoadFigures::default()).moves;
     assert!(!moves.is_empty());
     bench.step(Event::MovesPlanned(moves));
     bench.commit_all();
@@ -78,7 +78,8 @@ fn concurrent_moves_follow_the_cluster_size_but_are_limited_for_each_broker() {
         }
         switch_balancer(&mut bench, "true");
         for _ in 0..2 {
-            bench.step(Event::MovesPlanned(propose_moves(&bench.log, &LoadFigures::default())));
+            let request = PlanRequest { image: bench.log.clone(), absences: Absences::default(), max_disk_usage: 95 };
+            bench.step(Event::MovesPlanned(propose_moves(&request, &LoadFigures::default()).moves));
             bench.commit_all();
             assert_eq!(bench.log.balancer().moves.len(), expected, "{loaded} loaded and {empty} empty brokers");
         }

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_metadata::{MetadataEntry, MetadataImage};
 
 use super::{Audit, Incident};
-use crate::decide::{Controllers, ProposedMove, Reply, Request};
+use crate::decide::{Controllers, PlanRequest, ProposedMove, Reply, Request};
 use crate::heartbeat::{HeartbeatReply, ProbeId, SessionEvent, StreamId};
 
 /// Matches an `Effect::Reply` to its `Event::Request`. IDs are never reused.
@@ -83,7 +83,7 @@ pub enum Effect {
     Probe { probe: ProbeId, host: Arc<str>, port: u16 },
     /// Plan the balancer's next moves with [`crate::decide::propose_moves`] and report
     /// `Event::MovesPlanned`. Planning may take a second, so run it on another thread.
-    PlanMoves(Box<MetadataImage>),
+    PlanMoves(Box<PlanRequest>),
     /// Reports that the controller became active or inactive. A controller is active, and handles requests, once its
     /// `Activate` record is applied.
     Active(bool),

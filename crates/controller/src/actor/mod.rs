@@ -78,6 +78,8 @@ mod pacing;
 mod pipeline;
 #[cfg(test)]
 mod quota_tests;
+#[cfg(test)]
+mod repair_tests;
 mod reports;
 #[cfg(test)]
 mod reports_tests;
@@ -332,9 +334,9 @@ impl<R: Rng> Actor<R> {
         if !self.is_active() {
             return;
         }
-        match self.balancer.step(now, &self.applied, &self.config.settings.file) {
+        match self.balancer.step(now, &self.applied, &self.returns, &self.config.settings.file) {
             BalancerStep::Wait => {}
-            BalancerStep::Plan => effects.push(Effect::PlanMoves(Box::new(self.applied.clone()))),
+            BalancerStep::Plan(request) => effects.push(Effect::PlanMoves(request)),
             BalancerStep::CleanUp => self.request_internally(Internal::Balance(Vec::new())),
         }
     }

@@ -1,4 +1,4 @@
-//! Tracks the brokers that have recently rejoined the cluster.
+//! Tracks the brokers that are absent, or have recently rejoined the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,6 +20,8 @@ pub(super) struct Returns {
     failed: BTreeSet<BrokerId>,
     /// The active brokers whose last absence was a failure.
     recovered: BTreeSet<BrokerId>,
+    /// Since when each inactive broker has not been active. A new registration does not reset that time.
+    absent_since: BTreeMap<BrokerId, MonotonicTime>,
 }
 
 impl Returns {
@@ -30,7 +32,11 @@ impl Returns {
         self.recovered.extend(&self.failed);
         self.recovered.retain(|id| after.is_active(*id));
         self.failed.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
+        self.absent_since.retain(|id, _| after.brokers.contains_key(id) && !after.is_active(*id));
         for (id, broker) in &after.brokers {
+            if broker.state != BrokerState::Unfenced {
+                self.absent_since.entry(*id).or_insert(now);
+            }
             let is_fenced = broker.state == BrokerState::Fenced;
             if is_fenced && before.is_active(*id) {
                 self.failed.insert(*id);
@@ -49,6 +55,10 @@ impl Returns {
                 self.changed_at.insert(*id, now);
             }
         }
+    }
+
+    pub(super) fn absent_since(&self) -> &BTreeMap<BrokerId, MonotonicTime> {
+        &self.absent_since
     }
 
     pub(super) fn has_failed(&self, id: BrokerId) -> bool {

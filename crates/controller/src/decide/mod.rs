@@ -32,11 +32,11 @@ pub use context::{
 pub use formation::{activate, form_cluster};
 pub use outcome::Outcome;
 pub use partitions::alter_partition::{AlterPartition, PartitionIsr, PartitionIsrResult};
-pub use partitions::balance::{
-    LoadFigures, MAX_MOVES_PER_BROKER, ProposedMove, moves_under_way, propose_moves, settings_to_adopt,
-};
+pub use partitions::balance::{MoveKind, ProposedMove, moves_under_way, settings_to_adopt};
+pub use partitions::balance_plan::{LoadFigures, MAX_MOVES_PER_BROKER, PlanRequest, Proposals, propose_moves};
 pub use partitions::deleted::ReportRemovals;
 pub use partitions::limits::limits_record;
+pub use partitions::lost_brokers::{Absences, RepairReport};
 pub use partitions::outage::ELECTION_TIMEOUTS;
 pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, why_not_rebalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;

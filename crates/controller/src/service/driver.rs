@@ -7,7 +7,7 @@ use raftsman_env::runtime::{Handle, boxed};
 use raftsman_env::task::spawn_blocking;
 use raftsman_env::time::{BootInstant, Instant, sleep_until, system_time};
 use raftsman_metadata::BudgetForecast;
-use raftsman_metadata::{EntryOutcome, MetadataEntry, MetadataImage, NodeLimits};
+use raftsman_metadata::{EntryOutcome, MetadataEntry, NodeLimits};
 use raftsman_rpc::controller::{BrokerHeartbeatReply, CheckDeletionReply, CheckDeletionRequest};
 use raftsman_types::{BrokerId, MonotonicTime, WallTime};
 use rand::SeedableRng;
@@ -20,7 +20,7 @@ use crate::actor::{
     Actor, ActorConfig, Effect, Event, FinishedDecision, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId,
     Severity,
 };
-use crate::decide::{Controllers, ProposedMove, Reply, Request, propose_moves};
+use crate::decide::{Controllers, PlanRequest, Proposals, ProposedMove, Reply, Request, propose_moves};
 use crate::heartbeat::{BrokerPosition, ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
@@ -353,7 +353,7 @@ impl Driver {
             }
             Effect::Probe { probe, host, port } => self.probe(probe, host, port),
             Effect::TransferLeadership => self.quorum.election.offer_leadership(),
-            Effect::PlanMoves(image) => self.plan_moves(*image),
+            Effect::PlanMoves(request) => self.plan_moves(*request),
             Effect::Active(active) => {
                 let role = if active { "is now active" } else { "is no longer active" };
                 tracing::info!(active, "this controller {role}");
@@ -400,16 +400,17 @@ impl Driver {
         }));
     }
 
-    fn plan_moves(&self, image: MetadataImage) {
+    fn plan_moves(&self, request: PlanRequest) {
         let loads = self.loads.clone();
         let done = self.done.clone();
         self.workers.background.spawn(boxed(async move {
-            let figures = loads.figures(&image).await;
-            let planned = spawn_blocking(move || propose_moves(&image, &figures)).await;
-            let moves = planned.unwrap_or_else(|error| {
+            let figures = loads.figures(&request).await;
+            let planned = spawn_blocking(move || propose_moves(&request, &figures)).await;
+            let Proposals { moves, reports } = planned.unwrap_or_else(|error| {
                 tracing::error!("the balancer made no plan: {error}");
-                Vec::new()
+                Proposals::default()
             });
+            loads.status.set_repairs(reports);
             // Sending fails only during shutdown.
             let _ = done.send(TaskResult::Planned(moves));
         }));

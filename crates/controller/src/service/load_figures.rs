@@ -15,10 +15,12 @@ use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
-use crate::decide::LoadFigures;
+use crate::decide::{LoadFigures, PlanRequest, RepairReport};
 
 /// How long replica sizes are cached. Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
+/// How long they are cached if a repair may be waiting for missing ones.
+const INCOMPLETE_VALID_FOR: Duration = Duration::from_secs(5);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The size limit for a DescribeLogDirs response. It is enough for a million replicas.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
@@ -27,14 +29,28 @@ const VERSION: i16 = 4;
 
 type Surveyed = (Instant, Arc<LoadFigures>);
 
-/// Why the last survey lacks a broker's figures. Clones share their state.
+/// What the balancer has last found. It expires, because plans end when the balancer is off or another controller is
+/// active. Clones share their state.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SurveyFailure(Arc<Mutex<Option<(Instant, String)>>>);
+pub(crate) struct BalancerStatus {
+    failure: Arc<Mutex<Option<(Instant, String)>>>,
+    repairs: Arc<Mutex<Option<Repairs>>>,
+}
 
-impl SurveyFailure {
-    /// `None` as well once the surveys have ended, because the balancer is off or another controller is active.
-    pub fn current(&self) -> Option<String> {
-        self.0.lock().clone().filter(|(at, _)| at.elapsed() < 2 * VALID_FOR).map(|(_, cause)| cause)
+type Repairs = (Instant, Vec<RepairReport>);
+
+impl BalancerStatus {
+    /// Why the last survey lacks a broker's figures.
+    pub fn survey_failure(&self) -> Option<String> {
+        self.failure.lock().clone().filter(|(at, _)| at.elapsed() < 2 * VALID_FOR).map(|(_, cause)| cause)
+    }
+
+    pub fn repairs(&self) -> Vec<RepairReport> {
+        self.repairs.lock().clone().filter(|(at, _)| at.elapsed() < VALID_FOR).map(|(_, all)| all).unwrap_or_default()
+    }
+
+    pub fn set_repairs(&self, reports: Vec<RepairReport>) {
+        *self.repairs.lock() = Some((Instant::now(), reports));
     }
 }
 
@@ -43,19 +59,23 @@ impl SurveyFailure {
 pub(crate) struct LoadSurvey {
     security: Security,
     last: Arc<Mutex<Option<Surveyed>>>,
-    pub failure: SurveyFailure,
+    pub status: BalancerStatus,
 }
 
 impl LoadSurvey {
     pub fn new(security: Security) -> LoadSurvey {
-        LoadSurvey { security, last: Arc::default(), failure: SurveyFailure::default() }
+        LoadSurvey { security, last: Arc::default(), status: BalancerStatus::default() }
     }
 
     /// Returns the replica sizes and disk usage of all brokers that respond. A partition's size is the size of its
-    /// largest reported replica.
-    pub async fn figures(&self, image: &MetadataImage) -> Arc<LoadFigures> {
+    /// largest reported replica. Returns nothing if the plan does not depend on them.
+    pub async fn figures(&self, request: &PlanRequest) -> Arc<LoadFigures> {
+        let (image, is_repairing) = (&request.image, request.has_lost_brokers());
+        if !is_repairing && !image.balancer().is_enabled {
+            return Arc::default();
+        }
         if let Some((at, figures)) = &*self.last.lock()
-            && at.elapsed() < VALID_FOR
+            && at.elapsed() < if is_repairing && !figures.cover(image) { INCOMPLETE_VALID_FOR } else { VALID_FOR }
         {
             return figures.clone();
         }
@@ -80,7 +100,7 @@ impl LoadSurvey {
             // the brokers. They run on the same thread.
             yield_now().await;
         }
-        *self.failure.0.lock() = failure;
+        *self.status.failure.lock() = failure;
         let figures = Arc::new(figures);
         *self.last.lock() = Some((Instant::now(), figures.clone()));
         figures

@@ -27,6 +27,6 @@ mod watch;
 pub(crate) use controller_service::ControllerService;
 pub(crate) use driver::{Driver, Input, Workers};
 pub(crate) use known::track_member_addresses;
-pub(crate) use load_figures::{LoadSurvey, SurveyFailure};
+pub(crate) use load_figures::{BalancerStatus, LoadSurvey};
 pub(crate) use running_notice::RunningNotice;
 pub(crate) use survey::survey_while_leading;

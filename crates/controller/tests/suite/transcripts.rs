@@ -9,7 +9,7 @@ use std::path::Path;
 
 use crate::support::{World, directory, new_topic, registration, text};
 use raftsman_controller::decide::{
-    AssignDirectories, ClusterSettings, DirectoryAssignment, KafkaRequest, ProposedMove, Request,
+    AssignDirectories, ClusterSettings, DirectoryAssignment, KafkaRequest, MoveKind, ProposedMove, Request,
 };
 use raftsman_metadata::features::RAFTSMAN_METADATA_VERSION;
 use raftsman_metadata::{ConfigResource, Durability, MetadataImage, MetadataRecord};
@@ -266,7 +266,7 @@ fn request(world: &World, line: &str) -> Request {
                 let (topic, partition) = topic_partition(name);
                 let after = numbers(replicas).into_iter().map(BrokerId).collect();
                 let before = world.partition(topic, partition).replicas.clone();
-                ProposedMove { at: world.at(topic, partition), before, after }
+                ProposedMove { at: world.at(topic, partition), before, after, kind: MoveKind::Balance }
             });
             Request::Balance(moves.collect())
         }

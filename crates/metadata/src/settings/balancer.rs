@@ -11,7 +11,12 @@ pub struct BalancerSettings {
     pub is_enabled: bool,
     /// The partitions that the balancer is reassigning, as opposed to those that administrators reassign.
     pub moves: BTreeSet<TopicPartition>,
+    /// The partitions whose replicas it is rebuilding after the loss of a broker. These are not throttled.
+    pub repairs: BTreeSet<TopicPartition>,
 }
+
+/// Marks a repair in `balancer.moves`. Release 0.6.0 ignores such an element.
+const REPAIR_SUFFIX: &str = ":repair";
 
 impl BalancerSettings {
     /// Returns the maximum disk usage in percent. `set` is the configured value; the default applies if it is `None`.
@@ -20,21 +25,30 @@ impl BalancerSettings {
         percent.and_then(|percent| u64::try_from(percent).ok()).unwrap_or(100)
     }
 
-    /// Formats `moves` as a value of the setting `balancer.moves`.
-    pub fn list(moves: &BTreeSet<TopicPartition>) -> String {
-        moves.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+    /// All partitions that the balancer is reassigning.
+    pub fn all_moves(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.moves.iter().chain(&self.repairs)
+    }
+
+    /// The value of the setting `balancer.moves`.
+    pub fn list(&self) -> Option<String> {
+        let repairs = self.repairs.iter().map(|at| format!("{at}{REPAIR_SUFFIX}"));
+        let elements = Vec::from_iter(self.moves.iter().map(ToString::to_string).chain(repairs));
+        (!elements.is_empty()).then(|| elements.join(","))
     }
 }
 
 impl MetadataImage {
     pub fn balancer(&self) -> BalancerSettings {
-        let partition = |element: String| {
+        let partition = |element: &str| {
             let (topic, partition) = element.rsplit_once('-')?;
             Some(TopicPartition { topic: topic.into(), partition: partition.parse().ok()? })
         };
+        let elements = self.cluster_setting(node::BALANCER_MOVES).unwrap_or_default();
         BalancerSettings {
             is_enabled: self.cluster_setting(node::BALANCER_ENABLE) == Some(true),
-            moves: self.cluster_setting(node::BALANCER_MOVES).into_iter().flatten().filter_map(partition).collect(),
+            moves: elements.iter().filter_map(|element| partition(element)).collect(),
+            repairs: elements.iter().filter_map(|element| partition(element.strip_suffix(REPAIR_SUFFIX)?)).collect(),
         }
     }
 
@@ -46,7 +60,8 @@ impl MetadataImage {
     /// Returns the balancer's replication throttle in bytes per second, or `None` if the balancer is not reassigning
     /// any partition. The throttle applies to brokers that have no throttled rate configured.
     pub(super) fn balancer_rate(&self) -> Option<i64> {
-        self.cluster_setting(node::BALANCER_MOVES).filter(|moves| !moves.is_empty())?;
+        self.cluster_setting(node::BALANCER_MOVES)
+            .filter(|moves| moves.iter().any(|it| !it.ends_with(REPAIR_SUFFIX)))?;
         let rate = node::BALANCER_THROTTLE_BYTES_PER_SECOND;
         self.cluster_setting(rate).or_else(|| rate.default_value())
     }
@@ -72,11 +87,11 @@ mod tests {
         let moves: BTreeSet<TopicPartition> = [("a-b", 0), ("orders", 12)]
             .map(|(topic, partition)| TopicPartition { topic: topic.into(), partition })
             .into();
-        let image = with(&[
-            (node::BALANCER_MOVES.name(), &BalancerSettings::list(&moves)),
-            (node::BALANCER_ENABLE.name(), " True "),
-        ]);
-        assert_eq!(image.balancer(), BalancerSettings { is_enabled: true, moves });
+        let repairs = [TopicPartition { topic: "orders".into(), partition: 3 }].into();
+        let settings = BalancerSettings { is_enabled: true, moves, repairs };
+        let image =
+            with(&[(node::BALANCER_MOVES.name(), &settings.list().unwrap()), (node::BALANCER_ENABLE.name(), " True ")]);
+        assert_eq!(image.balancer(), settings);
         assert_eq!(MetadataImage::default().balancer(), BalancerSettings::default());
     }
 
@@ -93,6 +108,7 @@ mod tests {
         assert_eq!(rate(&[(node::BALANCER_THROTTLE_BYTES_PER_SECOND.name(), "5")]), i64::MAX);
         assert_eq!(rate(&[(node::BALANCER_THROTTLE_BYTES_PER_SECOND.name(), "5"), moves]), 5);
         assert_eq!(rate(&[moves]), 10 << 20);
+        assert_eq!(rate(&[(node::BALANCER_MOVES.name(), "t-0:repair")]), i64::MAX);
         assert_eq!(rate(&[(node::BALANCER_THROTTLE_BYTES_PER_SECOND.name(), "5"), moves, own]), 7);
     }
 }

@@ -4,6 +4,7 @@
 pub(crate) mod certificates;
 pub(crate) mod connections;
 mod handshakes;
+pub(crate) mod lost_brokers;
 pub(crate) mod sampling;
 pub(crate) mod services;
 pub(crate) mod settings;

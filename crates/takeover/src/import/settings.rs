@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raftsman_metadata::{ConfigResource, ConfigResourceType, MetadataRecord, StaticSettings};
 use raftsman_settings::{
     BrokerConfigScope, ConfigKey, DynamicBrokerConfig, GroupSettings, InvalidConfig, MetricsSubscription, TopicConfig,
-    retention, topic,
+    node, retention, topic,
 };
 use raftsman_types::listed;
 
@@ -41,6 +41,9 @@ pub(crate) fn is_protective(key: &str) -> bool {
 
 impl Import {
     pub(super) fn add_settings(&mut self, kafka: &KafkaMetadata) {
+        // A Kafka cluster may have its own tool that replaces lost brokers.
+        let (key, value) = (node::BALANCER_LOST_BROKER_TIMEOUT_MS.name().into(), Some("-1".into()));
+        self.add(MetadataRecord::SetConfig { resource: ConfigResource::cluster(), key, value });
         let mut affected: BTreeMap<(Fate, &str, String), Vec<String>> = BTreeMap::new();
         for ((code, name), settings) in &kafka.configs {
             let Some(resource_type) = ConfigResourceType::from_code(*code) else {

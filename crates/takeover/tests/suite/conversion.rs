@@ -74,7 +74,8 @@ fn a_deleted_topic_takes_its_settings_along() {
     let removal = KafkaRecord::RemoveTopic(RemoveTopicRecord { topic_id: ORDERS });
     let (image, _) =
         imported(&kafka([config(2, "orders", "retention.ms", "1"), removal, topic("orders", Uuid([8; 16]))]));
-    assert!(image.configs.is_empty());
+    assert_eq!(Vec::from_iter(image.configs.keys()), [&ConfigResource::cluster()]);
+    assert_eq!(image.cluster_setting(raftsman_settings::node::BALANCER_LOST_BROKER_TIMEOUT_MS), Some(-1));
 }
 
 #[test]
@@ -113,7 +114,9 @@ fn settings_that_do_not_work_are_named_and_never_spoil_the_others() {
     ] {
         let (image, findings) = imported(&kafka([record]));
         assert_one(&findings.losses, words);
-        assert_eq!((findings.obstacles.len(), !image.configs.is_empty()), (0, is_kept), "{words}");
+        // One setting is the takeover's own.
+        let count: usize = image.configs.values().map(|settings| settings.len()).sum();
+        assert_eq!((findings.obstacles.len(), count > 1), (0, is_kept), "{words}");
         assert!(!findings.losses[0].contains("hunter2"));
         image.topic_config("orders", Some(BrokerId(1)), &StaticSettings::new()).unwrap();
     }

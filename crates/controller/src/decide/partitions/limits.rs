@@ -84,10 +84,16 @@ impl<'a> Limits<'a> {
         };
         let evacuated = before.replicas.iter().filter(|id| !target.contains(id) && is_leaving(**id));
         let added = target.iter().filter(|id| !before.has_replica(**id));
-        if is_exempt(topic) || added.clone().count() <= evacuated.count() {
-            return Ok(());
-        }
-        self.check_budgets(Footprint::default(), added)
+        if added.clone().count() <= evacuated.count() { Ok(()) } else { self.check_new_replicas(topic, added) }
+    }
+
+    /// Checks the budgets of the brokers that get a replica of an existing partition.
+    pub fn check_new_replicas<'r>(
+        &self,
+        topic: &str,
+        added: impl Iterator<Item = &'r BrokerId>,
+    ) -> Result<(), RequestError> {
+        if is_exempt(topic) { Ok(()) } else { self.check_budgets(Footprint::default(), added) }
     }
 
     /// The number of new replicas after which placement prefers other brokers. A quarter of the budget is left over,

@@ -4,12 +4,14 @@
 pub(super) mod alter_partition;
 pub(super) mod assignment;
 pub(super) mod balance;
+pub(super) mod balance_plan;
 mod corruption;
 pub(super) mod deleted;
 pub(super) mod election;
 #[cfg(test)]
 mod election_tests;
 pub(super) mod limits;
+pub(super) mod lost_brokers;
 pub(super) mod min_isr;
 pub(super) mod outage;
 pub(super) mod placement;

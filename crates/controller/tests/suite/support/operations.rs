@@ -2,7 +2,9 @@
 //! controller decides.
 
 use proptest::prelude::*;
-use raftsman_controller::decide::{AssignDirectories, DirectoryAssignment, KafkaRequest, ProposedMove, Request};
+use raftsman_controller::decide::{
+    AssignDirectories, DirectoryAssignment, KafkaRequest, MoveKind, ProposedMove, Request,
+};
 use raftsman_metadata::{Durability, QuotaKind, features};
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -254,7 +256,8 @@ pub fn request(world: &World, op: &Op) -> Option<Request> {
             let (topic, partition) = picked(world, *pick)?;
             let (before, after) =
                 (world.partition(topic, partition).replicas.clone(), to.iter().map(|id| BrokerId(*id)));
-            Request::Balance(vec![ProposedMove { at: world.at(topic, partition), before, after: after.collect() }])
+            let (at, after) = (world.at(topic, partition), after.collect());
+            Request::Balance(vec![ProposedMove { at, before, after, kind: MoveKind::Balance }])
         }
         Op::Assign { pick, broker, disk, failed } => {
             let partitions = picked(world, *pick).map(|(topic, index)| world.at(topic, index)).into_iter().collect();

@@ -1,5 +1,6 @@
 //! Checks each metadata image that a broker publishes. The invariants of a single partition are asserted by the product.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_metadata::{BrokerState, MetadataImage, PartitionImage};
@@ -32,6 +33,11 @@ fn check(before: &MetadataImage, image: &MetadataImage) {
 fn check_change(image: &MetadataImage, old: &PartitionImage, new: &PartitionImage) {
     let epochs_rise = old.leader_epoch <= new.leader_epoch && old.partition_epoch <= new.partition_epoch;
     assert!(epochs_rise, "an epoch has decreased from {old:?} to {new:?}");
+    let racks = |state: &PartitionImage| {
+        let target = state.replicas.iter().filter(|id| !state.removing_replicas.contains(id));
+        BTreeSet::from_iter(target.filter_map(|id| image.broker(*id)?.rack.clone())).len()
+    };
+    assert!(racks(new) >= racks(old), "a partition has lost a rack from {old:?} to {new:?}");
     let is_next = new.partition_epoch.0 == old.partition_epoch.0 + 1;
     if is_next && !old.removing_replicas.is_empty() && new.removing_replicas.is_empty() {
         let in_sync = old.isr.iter().filter(|id| !old.adding_replicas.contains(id) && image.is_active(**id)).count();

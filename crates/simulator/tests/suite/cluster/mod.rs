@@ -33,6 +33,8 @@ pub enum Layout {
     Combined { nodes: i32, controllers: i32 },
     /// Three controllers from ID 101 on have machines of their own.
     Dedicated { brokers: i32 },
+    /// Six brokers, two in each of three racks. The first of each rack is also a controller.
+    ThreeRacks,
 }
 
 impl Layout {
@@ -61,11 +63,13 @@ impl Cluster {
         let (brokers, controllers) = match layout {
             Layout::Combined { nodes, controllers } => (1..=nodes, 1..=controllers),
             Layout::Dedicated { brokers } => (1..=brokers, 101..=103),
+            Layout::ThreeRacks => (1..=6, 1..=3),
         };
         let voters = Vec::from_iter(controllers.clone().map(|id| format!("{id}@{}:{CONTROLLER_PORT}", host_of(id))));
         let node = |id| {
             let (is_broker, is_controller) = (brokers.contains(&id), controllers.contains(&id));
             let mut all = identity(id, is_broker, is_controller, voters.join(","));
+            all.extend(matches!(layout, Layout::ThreeRacks).then(|| ("broker.rack".to_owned(), (id % 3).to_string())));
             all.extend(settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
             (id, Node::new(id, is_broker, is_controller, all))
         };
@@ -84,6 +88,14 @@ impl Cluster {
         settings.extend(identity(id, true, false, voters));
         self.nodes.insert(id, Node::new(id, true, false, settings));
         self.node(id).start();
+    }
+
+    /// Kills a node, and leaves it out of all faults and repairs until the caller puts it back into `nodes`.
+    pub fn lose(&mut self, id: NodeId) -> Node {
+        tracing::info!("node {id} is lost");
+        let mut node = self.nodes.remove(&id).unwrap();
+        node.lose_power();
+        node
     }
 
     pub fn node(&mut self, id: NodeId) -> &mut Node {

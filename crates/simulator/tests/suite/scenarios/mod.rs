@@ -4,6 +4,7 @@ mod cleanup;
 mod coordinators;
 mod disks;
 mod first_start;
+mod healing;
 mod lasting_faults;
 mod late_requests;
 mod mixed;

@@ -1,0 +1,223 @@
+//! Plans the balancer's next moves. Planning can be slow, so it runs outside the controller actor.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use raftsman_balancer::{
+    Broker, BrokerAvailability, Cluster, Move, Partition, Space, Stuck, plan_relief, plan_repair, plan_step,
+};
+use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage};
+use raftsman_types::{BrokerId, TopicIdPartition};
+
+use super::balance::{MoveKind, ProposedMove, is_fully_replicated, moves_under_way, moving_state};
+use super::lost_brokers::{Absences, Obstacle, RepairReport};
+use super::reassignment::target_replicas;
+
+/// A repair stops this many percentage points below the disk usage limit, because nobody watches it.
+const REPAIR_DISK_MARGIN: u64 = 10;
+
+/// The maximum number of concurrent moves that copy from one broker. The same limit applies separately to moves that
+/// copy to one broker. The moves share the broker's replication throttle, so with too many moves the new replicas would
+/// never catch up.
+pub const MAX_MOVES_PER_BROKER: usize = 10;
+/// The maximum number of concurrent moves in a cluster of any size. At this limit, the value of `balancer.moves` still
+/// fits into a Kafka protocol string, even with the longest topic names.
+const MAX_CONCURRENT_MOVES: usize = 120;
+
+/// The maximum number of partitions that the balancer moves concurrently in this cluster.
+pub(super) fn max_moves(image: &MetadataImage) -> usize {
+    let brokers = image.brokers.keys().filter(|id| image.is_active(**id)).count();
+    (2 * brokers).clamp(MAX_MOVES_PER_BROKER, MAX_CONCURRENT_MOVES)
+}
+
+/// Counts the moves for which each broker sends or receives records.
+#[derive(Default)]
+struct Transfers {
+    senders: Vec<BrokerId>,
+    receivers: Vec<BrokerId>,
+}
+
+impl Transfers {
+    /// Counts a move that copies from `leader` to the `added` replicas. Returns false and counts nothing if any of
+    /// these brokers has reached `MAX_MOVES_PER_BROKER`.
+    fn admit(&mut self, leader: Option<BrokerId>, added: &[BrokerId]) -> bool {
+        let is_full = |busy: &[BrokerId], id| busy.iter().filter(|it| **it == id).count() >= MAX_MOVES_PER_BROKER;
+        let sender = leader.filter(|_| !added.is_empty());
+        if sender.is_some_and(|id| is_full(&self.senders, id)) || added.iter().any(|id| is_full(&self.receivers, *id)) {
+            return false;
+        }
+        self.senders.extend(sender);
+        self.receivers.extend(added);
+        true
+    }
+}
+
+/// Disk usage as reported by the brokers. A partition or broker has no entry if its usage is unknown.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LoadFigures {
+    /// The size of one replica of each partition.
+    pub bytes: BTreeMap<TopicIdPartition, u64>,
+    /// Each broker's disk usage, and the total size of its replicas in bytes.
+    pub disks: BTreeMap<BrokerId, (Space, u64)>,
+}
+
+impl LoadFigures {
+    /// Whether they have every active broker, and every partition with a leader.
+    pub fn cover(&self, image: &MetadataImage) -> bool {
+        let has_size = |topic_id, partition| self.bytes.contains_key(&TopicIdPartition { topic_id, partition });
+        image.brokers.keys().all(|id| !image.is_active(*id) || self.disks.contains_key(id))
+            && image.topics.values().all(|topic| {
+                topic.partitions.iter().all(|(index, state)| state.leader.is_none() || has_size(topic.id, *index))
+            })
+    }
+}
+
+/// What the controller knows for a plan.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PlanRequest {
+    pub image: MetadataImage,
+    pub absences: Absences,
+    /// In percent.
+    pub max_disk_usage: u64,
+}
+
+impl PlanRequest {
+    pub fn has_lost_brokers(&self) -> bool {
+        !self.absences.lost(&self.image).is_empty()
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Proposals {
+    pub moves: Vec<ProposedMove>,
+    pub reports: Vec<RepairReport>,
+}
+
+/// Plans the next moves. The planned and running moves together stay within `max_moves` for the cluster, and within
+/// [`MAX_MOVES_PER_BROKER`] for each broker.
+///
+/// Repairs come first. While a broker is impaired or a replica is out of sync, only full disks are relieved.
+pub fn propose_moves(request: &PlanRequest, figures: &LoadFigures) -> Proposals {
+    let image = &request.image;
+    let planner = Planner::new(request, figures);
+    let most = max_moves(image).saturating_sub(moves_under_way(image));
+    let lost = request.absences.lost(image);
+    let mut obstacles = Vec::new();
+    let mut moves = Vec::new();
+    if !lost.is_empty() {
+        let mut cluster = planner.cluster(request.max_disk_usage.saturating_sub(REPAIR_DISK_MARGIN));
+        planner.restrict_to_repairs(&mut cluster, &lost, &mut obstacles);
+        let plan = plan_repair(&cluster, most);
+        obstacles.extend(plan.stuck.iter().map(|Stuck { broker, would_lose_rack, .. }| {
+            (*broker, if *would_lose_rack { Obstacle::Racks } else { Obstacle::NoCapacity })
+        }));
+        moves = planner.admit(plan.moves, MoveKind::Repair);
+    }
+    if moves.is_empty() && most > 0 && image.balancer().is_enabled {
+        let cluster = planner.cluster(request.max_disk_usage);
+        let mut avoided = image.demotions.keys().chain(&image.maintenance);
+        moves = match avoided.any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
+            true => planner.admit(plan_relief(&cluster, most), MoveKind::Relief),
+            false => planner.admit(plan_step(&cluster, most).moves, MoveKind::Balance),
+        };
+    }
+    moves.extend(cancellations(request));
+    Proposals { moves, reports: request.absences.reports(image, &obstacles) }
+}
+
+/// Cancels the balancer's moves to dead brokers, so that the next plan can choose other targets.
+fn cancellations(PlanRequest { image, absences, .. }: &PlanRequest) -> Vec<ProposedMove> {
+    let cancellation = |at| {
+        let state =
+            moving_state(image, at).filter(|it| it.adding_replicas.iter().any(|id| absences.is_dead(image, *id)))?;
+        let at = TopicIdPartition { topic_id: image.topic_by_name(&at.topic)?.id, partition: at.partition };
+        Some(ProposedMove { at, before: state.replicas.clone(), after: Vec::new(), kind: MoveKind::Cancellation })
+    };
+    image.balancer().all_moves().filter_map(cancellation).collect()
+}
+
+struct Planner<'a> {
+    image: &'a MetadataImage,
+    figures: &'a LoadFigures,
+    /// Each with the number of its topic.
+    partitions: Vec<(usize, TopicIdPartition, &'a Arc<PartitionImage>)>,
+}
+
+impl<'a> Planner<'a> {
+    fn new(PlanRequest { image, .. }: &'a PlanRequest, figures: &'a LoadFigures) -> Planner<'a> {
+        let mut partitions = Vec::new();
+        for (number, topic) in image.topics.values().enumerate() {
+            let at = |partition: &i32| TopicIdPartition { topic_id: topic.id, partition: *partition };
+            partitions.extend(topic.partitions.iter().map(|(partition, state)| (number, at(partition), state)));
+        }
+        Planner { image, figures, partitions }
+    }
+
+    fn cluster(&self, max_disk_usage: u64) -> Cluster {
+        let partitions = self.partitions.iter().map(|(topic, at, state)| Partition {
+            topic: *topic,
+            replicas: target_replicas(state),
+            bytes: self.figures.bytes.get(at).copied().unwrap_or(0),
+            // The disk of a broker that is down may have the only complete copy of a partition without a leader.
+            is_pinned: state.is_moving() || state.leader.is_none(),
+        });
+        let brokers = self.image.brokers.values().map(|registration| self.broker(registration, max_disk_usage));
+        Cluster { brokers: brokers.collect(), partitions: partitions.collect() }
+    }
+
+    fn broker(&self, registration: &BrokerRegistration, max_disk_usage: u64) -> Broker {
+        let (image, id) = (self.image, registration.id);
+        let availability = match image.is_cordoned(registration) {
+            _ if !image.is_active(id) || registration.directories.is_empty() => BrokerAvailability::Away,
+            true => BrokerAvailability::Cordoned,
+            false if image.avoids_leading(id) => BrokerAvailability::Impaired,
+            false => BrokerAvailability::Present,
+        };
+        let capacity = self.figures.disks.get(&id).map(|(space, held)| space.capacity(*held, max_disk_usage));
+        Broker { id, rack: registration.rack.clone(), availability, capacity }
+    }
+
+    /// Marks the lost brokers, and excludes what a repair cannot judge.
+    fn restrict_to_repairs(&self, cluster: &mut Cluster, lost: &[BrokerId], obstacles: &mut Vec<(BrokerId, Obstacle)>) {
+        for broker in &mut cluster.brokers {
+            if lost.contains(&broker.id) {
+                broker.availability = BrokerAvailability::Lost;
+            } else if broker.availability == BrokerAvailability::Present
+                && (broker.capacity.is_none() || !self.has_partition_budget(broker.id))
+            {
+                broker.availability = BrokerAvailability::Impaired;
+            }
+        }
+        for (partition, (_, at, state)) in cluster.partitions.iter_mut().zip(&self.partitions) {
+            let obstacle = match state.leader {
+                None => Obstacle::NoLeader,
+                Some(_) if !self.figures.bytes.contains_key(at) => Obstacle::UnknownSize,
+                Some(_) => continue,
+            };
+            partition.is_pinned = true;
+            obstacles.extend(partition.replicas.iter().filter(|id| lost.contains(id)).map(|id| (*id, obstacle)));
+        }
+    }
+
+    fn has_partition_budget(&self, id: BrokerId) -> bool {
+        let limits = self.image.node_limits.get(&id).copied().unwrap_or_default();
+        let needed = self.image.partition_bytes(id) + Footprint::REPLICA_BYTES;
+        self.image.partition_budget(id, limits).is_none_or(|budget| needed <= budget)
+    }
+
+    /// Leaves out the moves that would exceed [`MAX_MOVES_PER_BROKER`].
+    fn admit(&self, moves: Vec<Move>, kind: MoveKind) -> Vec<ProposedMove> {
+        let mut transfers = Transfers::default();
+        for state in self.image.balancer().all_moves().filter_map(|at| moving_state(self.image, at)) {
+            transfers.senders.extend(state.leader);
+            transfers.receivers.extend(&state.adding_replicas);
+        }
+        let admitted = moves.into_iter().filter_map(|moved| {
+            let (_, at, state) = self.partitions[moved.partition];
+            let added = Vec::from_iter(moved.replicas.iter().copied().filter(|id| !state.has_replica(*id)));
+            let proposal = ProposedMove { at, before: state.replicas.clone(), after: moved.replicas, kind };
+            transfers.admit(state.leader, &added).then_some(proposal)
+        });
+        admitted.collect()
+    }
+}
