@@ -7,7 +7,7 @@ use raftsman_metadata::{BrokerState, DemotionCause, MetadataImage};
 use raftsman_types::BrokerId;
 use tokio::sync::watch;
 
-use crate::decide::RepairReport;
+use crate::decide::{RepairPhase, RepairReport};
 use crate::health::ControllerHealth;
 use crate::raft::{Quorum, RaftMeasures, Restoration};
 use crate::readiness::Recovery;
@@ -81,6 +81,10 @@ impl ControllerMetrics {
         let image = (!reports.is_empty()).then(|| self.image()).flatten().unwrap_or_default();
         let is_active = self.health.borrow().is_active;
         reports.retain(|it| is_active && image.broker(it.broker).is_some() && !image.is_active(it.broker));
+        // The broker may have returned and received replicas since the report.
+        let has_replicas =
+            |id| image.topics.values().flat_map(|it| it.partitions.values()).any(|it| it.has_replica(id));
+        reports.retain(|it| it.phase != RepairPhase::Complete || !has_replicas(it.broker));
         reports
     }
 

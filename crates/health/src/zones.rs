@@ -57,7 +57,7 @@ impl<'a> Zones<'a> {
             return None;
         }
         let voters = match quorum {
-            Quorum::Known { voters, .. } => {
+            Quorum::Known { voters, .. } if quorum.spare_voters() != Some(0) => {
                 self.spare(voters.iter().filter(|id| !quorum.is_missing(**id)), voters.len() / 2 + 1)
             }
             _ => quorum.spare_voters(),

@@ -171,11 +171,10 @@ async fn take_back(client: &Client, partitions: &BTreeSet<TopicPartition>) -> Re
     let wanted: Vec<(TopicPartition, Option<Vec<i32>>)> = partitions.iter().map(|at| (at.clone(), None)).collect();
     let results = client.alter_reassignments(&wanted).await?;
     let still: BTreeSet<TopicPartition> = client.list_reassignments().await?.into_iter().map(|m| m.at).collect();
-    let still: Vec<&TopicPartition> = partitions.intersection(&still).collect();
-    for at in &still {
-        if let Some(Err(error)) = results.get(at) {
-            complain!("{at}: {error}");
-        }
+    // The broker that lists the reassignments may not know of a cancellation yet.
+    let still = Vec::from_iter(still.iter().filter_map(|at| Some((at, results.get(at)?.as_ref().err()?))));
+    for (at, error) in &still {
+        complain!("{at}: {error}");
     }
     Ok(still.len())
 }

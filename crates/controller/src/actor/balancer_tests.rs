@@ -9,7 +9,7 @@ use super::*;
 use crate::decide::{Absences, Forwarded, KafkaRequest, LoadFigures, PlanRequest, propose_moves};
 use crate::heartbeat::{SessionEvent, StreamId};
 
-fn switch_balancer(bench: &mut Bench, value: &str) {
+pub(super) fn switch_balancer(bench: &mut Bench, value: &str) {
     let (name, value) = (node::BALANCER_ENABLE.name().into(), Some(value.to_owned().into()));
     let configs = vec![AlterableConfig { name, config_operation: 0, value }];
     let resources = vec![AlterConfigsResource { resource_type: 4, resource_name: "".into(), configs }];

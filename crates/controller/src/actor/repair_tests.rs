@@ -5,9 +5,10 @@ use raftsman_metadata::{ConfigResource, MetadataRecord, PartitionImage};
 use raftsman_settings::node;
 use raftsman_types::TopicIdPartition;
 
+use super::balancer_tests::switch_balancer;
 use super::tests::{Bench, create_on, register};
 use super::*;
-use crate::decide::{LoadFigures, propose_moves};
+use crate::decide::{LoadFigures, MoveKind, ProposedMove, propose_moves};
 use crate::heartbeat::{SessionEvent, StreamId};
 
 const TIMEOUT_MS: u64 = 60_000;
@@ -114,6 +115,30 @@ fn a_broker_in_maintenance_is_never_lost() {
     rig.run_without(&[3], UNTIL_LOST_MS);
     rig.expect_no_repair("");
     assert_eq!(rig.reports, "");
+    rig.record(&MetadataRecord::SetMaintenance { node: BrokerId(3), is_on: false });
+    rig.run_without(&[3], TIMEOUT_MS - 1000);
+    rig.expect_no_repair("will be rebuilt in");
+}
+
+#[test]
+fn an_impossible_repair_is_not_promised() {
+    let mut rig = Rig::new(&[1, 2, 3, 4, 5, 6], TIMEOUT_MS as i64);
+    rig.run_without(&[3], TIMEOUT_MS - 1000);
+    rig.expect_no_repair("broker 3 has 1 replica; 1 cannot be rebuilt, because every other broker has a copy");
+}
+
+#[test]
+fn a_repair_displaces_a_throttled_move() {
+    let mut rig = Rig::new(&[1, 2, 3], TIMEOUT_MS as i64);
+    switch_balancer(&mut rig.bench, "true");
+    let at = TopicIdPartition { topic_id: rig.bench.log.topic_ids["t"], partition: 0 };
+    let [before, after] = [[1, 2, 3], [1, 4, 3]].map(|ids| ids.map(BrokerId).to_vec());
+    rig.bench.step(Event::MovesPlanned(vec![ProposedMove { at, before, after, kind: MoveKind::Balance }]));
+    rig.bench.commit_all();
+    assert_eq!(rig.partition().removing_replicas, [BrokerId(2)]);
+    rig.run_without(&[3], UNTIL_LOST_MS);
+    assert_eq!(rig.partition().removing_replicas, [BrokerId(3)]);
+    assert_eq!(rig.bench.log.config(&ConfigResource::topic("t"), "follower.replication.throttled.replicas"), None);
 }
 
 #[test]
@@ -130,7 +155,7 @@ fn an_outage_nearly_full_disks_and_the_setting_prevent_a_repair() {
     rig.expect_no_repair("over a third of the brokers are down");
     rig.disk_usage = 86;
     rig.run_without(&[3], 15_000);
-    rig.expect_no_repair("no other healthy broker has capacity");
+    rig.expect_no_repair("cordoned or full");
 
     let mut rig = Rig::new(&[1, 2, 3], -1);
     rig.run_without(&[3], UNTIL_LOST_MS);

@@ -20,7 +20,8 @@ pub(super) struct Returns {
     failed: BTreeSet<BrokerId>,
     /// The active brokers whose last absence was a failure.
     recovered: BTreeSet<BrokerId>,
-    /// Since when each inactive broker has not been active. A new registration does not reset that time.
+    /// Since when each inactive broker has not been active. The end of its maintenance resets that time, but a new
+    /// registration does not.
     absent_since: BTreeMap<BrokerId, MonotonicTime>,
 }
 
@@ -34,6 +35,9 @@ impl Returns {
         self.failed.retain(|id| after.brokers.contains_key(id) && !after.is_active(*id));
         self.absent_since.retain(|id, _| after.brokers.contains_key(id) && !after.is_active(*id));
         for (id, broker) in &after.brokers {
+            if before.is_in_maintenance(*id) && !after.is_in_maintenance(*id) {
+                self.absent_since.remove(id);
+            }
             if broker.state != BrokerState::Unfenced {
                 self.absent_since.entry(*id).or_insert(now);
             }

@@ -36,7 +36,7 @@ pub use partitions::balance::{MoveKind, ProposedMove, moves_under_way, settings_
 pub use partitions::balance_plan::{LoadFigures, MAX_MOVES_PER_BROKER, PlanRequest, Proposals, propose_moves};
 pub use partitions::deleted::ReportRemovals;
 pub use partitions::limits::limits_record;
-pub use partitions::lost_brokers::{Absences, RepairReport};
+pub use partitions::lost_brokers::{Absences, RepairPhase, RepairReport};
 pub use partitions::outage::ELECTION_TIMEOUTS;
 pub use partitions::rebalance::{MAX_LEADER_MOVES_PER_STEP, why_not_rebalanced};
 pub use partitions::remote_logs::AlterRemoteLogs;

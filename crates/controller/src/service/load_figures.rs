@@ -15,12 +15,14 @@ use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use raftsman_types::{ErrorCode, TopicIdPartition};
 
-use crate::decide::{LoadFigures, PlanRequest, RepairReport};
+use crate::decide::{LoadFigures, PlanRequest, RepairPhase, RepairReport};
 
 /// How long replica sizes are cached. Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
 /// How long they are cached if a repair may be waiting for missing ones.
 const INCOMPLETE_VALID_FOR: Duration = Duration::from_secs(5);
+/// Longer than the time between two plans.
+const REPORT_VALID_FOR: Duration = Duration::from_secs(25);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The size limit for a DescribeLogDirs response. It is enough for a million replicas.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
@@ -46,10 +48,25 @@ impl BalancerStatus {
     }
 
     pub fn repairs(&self) -> Vec<RepairReport> {
-        self.repairs.lock().clone().filter(|(at, _)| at.elapsed() < VALID_FOR).map(|(_, all)| all).unwrap_or_default()
+        self.repairs
+            .lock()
+            .clone()
+            .filter(|(at, _)| at.elapsed() < REPORT_VALID_FOR)
+            .map(|(_, all)| all)
+            .unwrap_or_default()
     }
 
+    /// Logs each repair that has entered another phase.
     pub fn set_repairs(&self, reports: Vec<RepairReport>) {
+        let known = self.repairs();
+        for RepairReport { broker, phase, message, .. } in &reports {
+            match phase {
+                _ if known.iter().any(|it| it.broker == *broker && it.phase == *phase) => {}
+                RepairPhase::Waiting => {}
+                RepairPhase::Lost => tracing::warn!("{message}"),
+                RepairPhase::Complete => tracing::info!("the lost broker {broker} has no replicas left"),
+            }
+        }
         *self.repairs.lock() = Some((Instant::now(), reports));
     }
 }

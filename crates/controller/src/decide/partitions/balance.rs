@@ -36,7 +36,7 @@ pub enum MoveKind {
     Relief,
     /// Replaces the replica of a lost broker.
     Repair,
-    /// Gives up the running move, whose target is dead.
+    /// Gives up the running move, because its target is dead or a repair is more urgent.
     Cancellation,
 }
 
@@ -95,7 +95,8 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     for proposal in proposed {
         match proposal.kind {
             MoveKind::Cancellation => {
-                let at = with_dead_target(draft.image(), proposal).filter(|at| running.all_moves().any(|it| it == at));
+                let at =
+                    unchanged_partition(draft.image(), proposal).filter(|at| running.all_moves().any(|it| it == at));
                 if let Some(at) = at.filter(|at| cancel(context, &mut draft, at)) {
                     running.moves.remove(&at);
                     running.repairs.remove(&at);
@@ -117,12 +118,12 @@ pub(in crate::decide) fn balance(context: &DecisionContext<'_>, proposed: &[Prop
     draft.finish(())
 }
 
-/// Returns the partition of a cancellation, if it is unchanged since planning and its target is still down.
-fn with_dead_target(image: &MetadataImage, proposal: &ProposedMove) -> Option<TopicPartition> {
+/// Returns the partition of a cancellation, if it is unchanged since planning.
+fn unchanged_partition(image: &MetadataImage, proposal: &ProposedMove) -> Option<TopicPartition> {
     let topic = image.topic(proposal.at.topic_id)?;
     let state = topic.partition(proposal.at.partition)?;
-    let is_valid = state.replicas == proposal.before && state.adding_replicas.iter().any(|id| !image.is_active(*id));
-    is_valid.then(|| TopicPartition { topic: topic.name.clone(), partition: proposal.at.partition })
+    (state.replicas == proposal.before)
+        .then(|| TopicPartition { topic: topic.name.clone(), partition: proposal.at.partition })
 }
 
 /// Starts a move if the partition is unchanged since planning. Returns the partition if its move is now in progress. A

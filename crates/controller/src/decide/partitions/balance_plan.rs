@@ -7,7 +7,7 @@ use raftsman_balancer::{
     Broker, BrokerAvailability, Cluster, Move, Partition, Space, Stuck, plan_relief, plan_repair, plan_step,
 };
 use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage};
-use raftsman_types::{BrokerId, TopicIdPartition};
+use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
 
 use super::balance::{MoveKind, ProposedMove, is_fully_replicated, moves_under_way, moving_state};
 use super::lost_brokers::{Absences, Obstacle, RepairReport};
@@ -96,24 +96,25 @@ pub struct Proposals {
 /// Plans the next moves. The planned and running moves together stay within `max_moves` for the cluster, and within
 /// [`MAX_MOVES_PER_BROKER`] for each broker.
 ///
-/// Repairs come first. While a broker is impaired or a replica is out of sync, only full disks are relieved.
+/// Repairs come first, and displace the balancer's other moves. While a broker is impaired or a replica is out of sync,
+/// only full disks are relieved.
 pub fn propose_moves(request: &PlanRequest, figures: &LoadFigures) -> Proposals {
-    let image = &request.image;
-    let planner = Planner::new(request, figures);
+    let PlanRequest { image, absences, .. } = request;
+    let (planner, settings) = (Planner::new(request, figures), image.balancer());
     let most = max_moves(image).saturating_sub(moves_under_way(image));
-    let lost = request.absences.lost(image);
-    let mut obstacles = Vec::new();
+    let mut obstacles = planner.forecast_obstacles(&absences.pending(image));
+    let lost = absences.lost(image);
     let mut moves = Vec::new();
     if !lost.is_empty() {
-        let mut cluster = planner.cluster(request.max_disk_usage.saturating_sub(REPAIR_DISK_MARGIN));
-        planner.restrict_to_repairs(&mut cluster, &lost, &mut obstacles);
-        let plan = plan_repair(&cluster, most);
-        obstacles.extend(plan.stuck.iter().map(|Stuck { broker, would_lose_rack, .. }| {
-            (*broker, if *would_lose_rack { Obstacle::Racks } else { Obstacle::NoCapacity })
-        }));
-        moves = planner.admit(plan.moves, MoveKind::Repair);
+        let mut cluster = planner.with_lost(&lost, request.max_disk_usage, &mut obstacles);
+        planner.exclude_unknown(&mut cluster, &lost, &mut obstacles);
+        let displaced = cancellations(image, settings.moves.iter(), |_| true);
+        let plan = plan_repair(&cluster, most + displaced.len());
+        obstacles.extend(plan.stuck.iter().map(obstacle));
+        let displaces = !plan.moves.is_empty() && !displaced.is_empty();
+        moves = if displaces { displaced } else { planner.admit(plan.moves, MoveKind::Repair) };
     }
-    if moves.is_empty() && most > 0 && image.balancer().is_enabled {
+    if moves.is_empty() && most > 0 && settings.is_enabled {
         let cluster = planner.cluster(request.max_disk_usage);
         let mut avoided = image.demotions.keys().chain(&image.maintenance);
         moves = match avoided.any(|id| image.is_active(*id)) || !is_fully_replicated(image) {
@@ -121,19 +122,27 @@ pub fn propose_moves(request: &PlanRequest, figures: &LoadFigures) -> Proposals 
             false => planner.admit(plan_step(&cluster, most).moves, MoveKind::Balance),
         };
     }
-    moves.extend(cancellations(request));
-    Proposals { moves, reports: request.absences.reports(image, &obstacles) }
+    // The next plan can then choose other targets.
+    let has_dead_target = |state: &PartitionImage| state.adding_replicas.iter().any(|id| absences.is_dead(image, *id));
+    moves.extend(cancellations(image, settings.all_moves(), has_dead_target));
+    Proposals { moves, reports: absences.reports(image, &obstacles) }
 }
 
-/// Cancels the balancer's moves to dead brokers, so that the next plan can choose other targets.
-fn cancellations(PlanRequest { image, absences, .. }: &PlanRequest) -> Vec<ProposedMove> {
+fn obstacle(stuck: &Stuck) -> (BrokerId, Obstacle) {
+    (stuck.broker, if stuck.would_lose_rack { Obstacle::Racks } else { Obstacle::NoCapacity })
+}
+
+fn cancellations<'a>(
+    image: &MetadataImage,
+    moves: impl Iterator<Item = &'a TopicPartition>,
+    is_cancelled: impl Fn(&PartitionImage) -> bool,
+) -> Vec<ProposedMove> {
     let cancellation = |at| {
-        let state =
-            moving_state(image, at).filter(|it| it.adding_replicas.iter().any(|id| absences.is_dead(image, *id)))?;
+        let state = moving_state(image, at).filter(|state| is_cancelled(state))?;
         let at = TopicIdPartition { topic_id: image.topic_by_name(&at.topic)?.id, partition: at.partition };
         Some(ProposedMove { at, before: state.replicas.clone(), after: Vec::new(), kind: MoveKind::Cancellation })
     };
-    image.balancer().all_moves().filter_map(cancellation).collect()
+    moves.filter_map(cancellation).collect()
 }
 
 struct Planner<'a> {
@@ -177,25 +186,50 @@ impl<'a> Planner<'a> {
         Broker { id, rack: registration.rack.clone(), availability, capacity }
     }
 
-    /// Marks the lost brokers, and excludes what a repair cannot judge.
-    fn restrict_to_repairs(&self, cluster: &mut Cluster, lost: &[BrokerId], obstacles: &mut Vec<(BrokerId, Obstacle)>) {
-        for broker in &mut cluster.brokers {
-            if lost.contains(&broker.id) {
-                broker.availability = BrokerAvailability::Lost;
-            } else if broker.availability == BrokerAvailability::Present
-                && (broker.capacity.is_none() || !self.has_partition_budget(broker.id))
-            {
+    /// What would prevent the repair if these brokers were lost now.
+    fn forecast_obstacles(&self, pending: &[BrokerId]) -> Vec<(BrokerId, Obstacle)> {
+        let mut obstacles = Vec::new();
+        if !pending.is_empty() {
+            let cluster = self.with_lost(pending, self.image.balancer_max_disk_usage(), &mut obstacles);
+            obstacles.extend(plan_repair(&cluster, usize::MAX).stuck.iter().map(obstacle));
+        }
+        obstacles
+    }
+
+    /// The cluster for a repair, in which the balancer's other moves count as cancelled.
+    fn with_lost(&self, lost: &[BrokerId], max_disk_usage: u64, obstacles: &mut Vec<(BrokerId, Obstacle)>) -> Cluster {
+        let mut cluster = self.cluster(max_disk_usage.saturating_sub(REPAIR_DISK_MARGIN));
+        for broker in cluster.brokers.iter_mut().filter(|broker| lost.contains(&broker.id)) {
+            broker.availability = BrokerAvailability::Lost;
+        }
+        let displaced = cancellations(self.image, self.image.balancer().moves.iter(), |state| state.leader.is_some());
+        for (partition, (_, at, state)) in cluster.partitions.iter_mut().zip(&self.partitions) {
+            if state.is_moving() && displaced.iter().any(|moved| moved.at == *at) {
+                partition.replicas =
+                    state.replicas.iter().copied().filter(|id| !state.adding_replicas.contains(id)).collect();
+                partition.is_pinned = false;
+            }
+            if partition.is_pinned {
+                let obstacle = if state.leader.is_none() { Obstacle::NoLeader } else { Obstacle::Reassignment };
+                obstacles.extend(partition.replicas.iter().filter(|id| lost.contains(id)).map(|id| (*id, obstacle)));
+            }
+        }
+        cluster
+    }
+
+    /// Excludes the brokers and partitions for which a repair cannot tell that the replica fits.
+    fn exclude_unknown(&self, cluster: &mut Cluster, lost: &[BrokerId], obstacles: &mut Vec<(BrokerId, Obstacle)>) {
+        for broker in cluster.brokers.iter_mut().filter(|broker| broker.availability == BrokerAvailability::Present) {
+            if broker.capacity.is_none() || !self.has_partition_budget(broker.id) {
                 broker.availability = BrokerAvailability::Impaired;
             }
         }
-        for (partition, (_, at, state)) in cluster.partitions.iter_mut().zip(&self.partitions) {
-            let obstacle = match state.leader {
-                None => Obstacle::NoLeader,
-                Some(_) if !self.figures.bytes.contains_key(at) => Obstacle::UnknownSize,
-                Some(_) => continue,
-            };
-            partition.is_pinned = true;
-            obstacles.extend(partition.replicas.iter().filter(|id| lost.contains(id)).map(|id| (*id, obstacle)));
+        for (partition, (_, at, _)) in cluster.partitions.iter_mut().zip(&self.partitions) {
+            if !partition.is_pinned && !self.figures.bytes.contains_key(at) {
+                partition.is_pinned = true;
+                let held = partition.replicas.iter().filter(|id| lost.contains(id));
+                obstacles.extend(held.map(|id| (*id, Obstacle::UnknownSize)));
+            }
         }
     }
 

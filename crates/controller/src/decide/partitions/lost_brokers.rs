@@ -24,6 +24,7 @@ pub struct Absences {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Obstacle {
     NoLeader,
+    Reassignment,
     UnknownSize,
     Racks,
     NoCapacity,
@@ -33,9 +34,12 @@ impl Obstacle {
     fn describe(self) -> &'static str {
         match self {
             Obstacle::NoLeader => "their partitions have no leader: start a broker that has the records",
+            Obstacle::Reassignment => "their partitions are being reassigned: `raftsman balance --cancel` ends that",
             Obstacle::UnknownSize => "the controller does not know their sizes yet",
-            Obstacle::Racks => "their partitions would span fewer racks: start or add a broker in this broker's rack",
-            Obstacle::NoCapacity => "no other healthy broker has capacity for them: add a broker, disk space or memory",
+            Obstacle::Racks => {
+                "their partitions would lose a rack: its other brokers, if any, are down, cordoned or full"
+            }
+            Obstacle::NoCapacity => "every other broker has a copy already, or is down, cordoned or full",
         }
     }
 }
@@ -44,11 +48,18 @@ impl Obstacle {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RepairReport {
     pub broker: BrokerId,
-    /// Whether the broker is lost, and has no replicas left.
-    pub is_complete: bool,
+    pub phase: RepairPhase,
     pub message: String,
     /// The command that completes `message`, without connection flags.
     pub command: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RepairPhase {
+    Waiting,
+    Lost,
+    /// The broker is lost, and has no replicas left.
+    Complete,
 }
 
 impl Absences {
@@ -72,6 +83,15 @@ impl Absences {
             overdue.retain(|id| held.contains_key(id) && !self.is_outage(image, &held));
         }
         overdue
+    }
+
+    /// The brokers that are reported, but not lost yet.
+    pub(super) fn pending(&self, image: &MetadataImage) -> Vec<BrokerId> {
+        self.reported(image).filter(|(_, left)| !left.is_zero()).map(|(id, _)| id).collect()
+    }
+
+    fn reported(&self, image: &MetadataImage) -> impl Iterator<Item = (BrokerId, Duration)> {
+        self.time_left(image).filter(|(id, _)| self.durations[id] >= Absences::grace(self.timeout))
     }
 
     /// The time until each absent broker is lost.
@@ -100,31 +120,43 @@ impl Absences {
 
     /// `obstacles` has an entry for each replica that cannot be rebuilt.
     pub(super) fn reports(&self, image: &MetadataImage, obstacles: &[(BrokerId, Obstacle)]) -> Vec<RepairReport> {
-        let grace = Absences::grace(self.timeout);
-        let reported = Vec::from_iter(self.time_left(image).filter(|(id, _)| self.durations[id] >= grace));
+        let reported = Vec::from_iter(self.reported(image));
         let counts = if reported.is_empty() { BTreeMap::new() } else { self.count_replicas(image) };
         let report = |(broker, left): (BrokerId, Duration)| {
             let (held, moving) = counts.get(&broker).copied().unwrap_or_default();
             let replicas = format!("{held} replica{}", plural(held));
-            let (message, command) = if held == 0 {
+            let own = || obstacles.iter().filter(|(id, _)| *id == broker).map(|(_, obstacle)| *obstacle);
+            let reasons = String::from_iter(BTreeSet::from_iter(own()).into_iter().map(|obstacle| {
+                let count = own().filter(|it| *it == obstacle).count();
+                format!("; {count} cannot be rebuilt, because {}", obstacle.describe())
+            }));
+            let time = span(i64::try_from(left.as_millis()).unwrap_or(i64::MAX));
+            let (phase, message, command) = if held == 0 {
                 let message = format!("broker {broker} is lost, and has no replicas left. If it will not return, run:");
-                (left.is_zero().then_some(message)?, Some(format!("raftsman kafka-cluster unregister --id {broker}")))
+                let command = format!("raftsman kafka-cluster unregister --id {broker}");
+                (RepairPhase::Complete, left.is_zero().then_some(message)?, Some(command))
             } else if self.is_outage(image, &counts) {
                 let why = "over a third of the brokers are down";
-                (format!("the {replicas} of broker {broker} will not be rebuilt while {why}"), None)
-            } else if !left.is_zero() {
-                let time = span(i64::try_from(left.as_millis()).unwrap_or(i64::MAX));
+                (
+                    RepairPhase::Waiting,
+                    format!("the {replicas} of broker {broker} will not be rebuilt while {why}"),
+                    None,
+                )
+            } else if left.is_zero() {
+                let message = format!("broker {broker} is lost: {replicas} left to rebuild, {moving} being copied");
+                (RepairPhase::Lost, message + &reasons, None)
+            } else if reasons.is_empty() {
                 let message =
                     format!("the {replicas} of broker {broker} will be rebuilt in {time}. To begin now, run:");
-                (message, Some(format!("raftsman balance --drain {broker} --execute")))
+                (RepairPhase::Waiting, message, Some(format!("raftsman balance --drain {broker} --execute")))
             } else {
-                let own = || obstacles.iter().filter(|(id, _)| *id == broker).map(|(_, obstacle)| *obstacle);
-                let waits = String::from_iter(BTreeSet::from_iter(own()).into_iter().map(|obstacle| {
-                    format!("; {} waiting because {}", own().filter(|it| *it == obstacle).count(), obstacle.describe())
-                }));
-                (format!("broker {broker} is lost: {replicas} left to rebuild, {moving} being copied{waits}"), None)
+                let rest = match held.saturating_sub(own().count()) {
+                    0 => String::new(),
+                    rest => format!("; {rest} will be rebuilt in {time}"),
+                };
+                (RepairPhase::Waiting, format!("broker {broker} has {replicas}{rest}{reasons}"), None)
             };
-            Some(RepairReport { broker, is_complete: held == 0, message, command })
+            Some(RepairReport { broker, phase, message, command })
         };
         reported.into_iter().filter_map(report).collect()
     }

@@ -38,7 +38,9 @@ pub(super) async fn replace_lost_snapshot(replicas: &Arc<Replicas>, at: TopicIdP
         }
     }
     match snapshot {
-        Some(_) => tracing::info!(partition = %partition.name(), "repaired the producer snapshot at offset {offset}"),
+        Some(_) => {
+            tracing::info!(partition = %partition.name(), "copied the producer snapshot at offset {offset} from another replica")
+        }
         None => tracing::warn!(
             partition = %partition.name(),
             "no replica has provided the producer snapshot at offset {offset}, so retries of earlier batches are not recognized"
@@ -62,6 +64,10 @@ async fn fetch(
             false => Err("it is not in sync".to_owned()),
         };
         match read {
+            // The leader gives up first. It would otherwise take this replica's incomplete snapshot for a repair.
+            Ok(snapshot) if snapshot == LOST_PRODUCERS && state.leader == Some(id) => {
+                outcome = Err(format!("broker {id} leads, and has lost the snapshot too"));
+            }
             Ok(snapshot) if snapshot == LOST_PRODUCERS => {}
             Ok(snapshot) => return Ok(Some(snapshot)),
             Err(reason) => outcome = Err(format!("broker {id} may have the snapshot, but {reason}")),
