@@ -6,6 +6,7 @@ use raftsman_settings::node;
 use raftsman_types::TopicIdPartition;
 
 use super::balancer_tests::switch_balancer;
+use super::fitness_tests::fail_over;
 use super::tests::{Bench, create_on, register};
 use super::*;
 use crate::decide::{LoadFigures, MoveKind, ProposedMove, propose_moves};
@@ -44,6 +45,8 @@ impl Rig {
         self.bench.log.replay_record(record);
         self.bench.log.version += 1;
         self.bench.tell_image();
+        // Only a new activation makes decisions see a record that they did not write.
+        fail_over(&mut self.bench);
     }
 
     fn figures(&self) -> LoadFigures {

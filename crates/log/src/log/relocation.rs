@@ -41,6 +41,8 @@ impl Log {
         self.config = Arc::clone(&original.config);
         self.last_flush = original.last_flush;
         self.producers.copy_from(&original.producers);
+        // The original may have been repaired since the copy began. A scrub or a restart then replaces the copy's file.
+        self.has_lost_snapshot = original.has_lost_snapshot;
         Ok(())
     }
 }

@@ -94,6 +94,10 @@ fn write_offsets(
         replica.checkpointed(checkpoint, at_shutdown);
         detect_removal(directory, replica);
     }
+    // After a crash, the entry of a removed replica would make it look lost, so do not wait for the next interval.
+    if !is_full && directory.needs_full_checkpoint.load(Ordering::Acquire) {
+        return write_offsets(inner, directory, &[], false);
+    }
     Ok(())
 }
 

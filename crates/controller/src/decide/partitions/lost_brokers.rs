@@ -37,7 +37,7 @@ impl Obstacle {
             Obstacle::Reassignment => "their partitions are being reassigned: `raftsman balance --cancel` ends that",
             Obstacle::UnknownSize => "the controller does not know their sizes yet",
             Obstacle::Racks => {
-                "their partitions would lose a rack: its other brokers, if any, are down, cordoned or full"
+                "their partitions would lose a rack, which needs a broker that is up, uncordoned and not full"
             }
             Obstacle::NoCapacity => "every other broker has a copy already, or is down, cordoned or full",
         }

@@ -68,6 +68,7 @@ fn a_follower_keeps_the_uploaded_records_that_its_leader_has() {
     tiering.set(&[("remote.storage.enable", "false")]);
     await_condition("the remote log is removed", || tiering.remote() == RemoteLog::default());
     tiering.elect(1, &[1, 2]);
+    await_condition("the new leader knows what is committed", || tiering.state(1).high_watermark == 2);
     assert_eq!((tiering.list(-2), tiering.read(0)), (Ok(0), vec![earlier, earlier]));
 }
 
