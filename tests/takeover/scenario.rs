@@ -95,7 +95,9 @@ impl Run {
 
     #[track_caller]
     fn ask(&mut self, command: &str) -> Facts {
-        self.clients.ask(command, &mut self.nodes).into_iter().collect()
+        // The takeover stores this setting, and a rollback removes it.
+        let is_kafkas = |fact: &String| !fact.ends_with("balancer.lost.broker.timeout.ms=-1");
+        self.clients.ask(command, &mut self.nodes).into_iter().filter(is_kafkas).collect()
     }
 
     /// Changes the metadata, opens a transaction and starts a reassignment. Returns the facts that

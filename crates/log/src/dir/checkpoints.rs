@@ -145,6 +145,13 @@ impl LogDirectory {
         Ok(changed.into_iter().try_for_each(|file| file.write(&*self.fs).map(drop))?)
     }
 
+    pub(super) fn forget_recovery_points(&self, partitions: &[TopicPartition]) -> Result<(), DirectoryError> {
+        let file = &mut self.offset_files()?[RECOVERY_POINTS];
+        partitions.iter().for_each(|name| _ = file.remove(name));
+        file.write(&*self.fs)?;
+        Ok(())
+    }
+
     /// Locks the checkpoint files for a change. The first call reads them from disk.
     fn offset_files(&self) -> Result<MutexGuard<'_, Vec<OffsetFile>>, DirectoryError> {
         let mut files = self.checkpoints.lock();

@@ -52,14 +52,20 @@ impl LogDirectory {
     /// Keeps a deleted topic's replicas for an undelete: durably renames their directories to `kept_*` and removes them
     /// from the checkpoint files. [`retired_partitions`](LogDirectory::retired_partitions) lists them from then on.
     pub fn keep_partitions(&self, partitions: &[(TopicPartition, KeptPartition)]) -> Result<(), DirectoryError> {
+        let names = Vec::from_iter(partitions.iter().map(|(name, _)| name.clone()));
+        // After a crash, a recovery point without its directory would make a new topic of the same name look lost.
+        match self.forget_recovery_points(&names) {
+            Err(error) if error.is_out_of_space() => tracing::debug!("cannot remove recovery points yet: {error}"),
+            forgotten => forgotten?,
+        }
         for (name, kept) in partitions {
             let path = self.partition_path(&name.topic, name.partition);
             self.fs.rename(&path, &self.kept_path(kept)).context("rename", &path)?;
         }
         self.sync_names()?;
-        // Remove the checkpoint entries only after the renames are durable. If a crash undid a rename, that replica
+        // Remove the remaining entries only after the renames are durable. If a crash undid a rename, that replica
         // would still need its checkpointed log start offset.
-        self.forget_offsets_if_there_is_space(&partitions.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>())
+        self.forget_offsets_if_there_is_space(&names)
     }
 
     /// Undeletes kept replicas by durably renaming their directories to `<topic>-<partition>`. Unless the disk is full,

@@ -5,7 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use raftsman_log::dir::{CleanShutdown, DirectoryError, LogDirectory, MetaProperties, PartitionDirectory};
+use raftsman_log::dir::{
+    CleanShutdown, DirectoryError, KeptPartition, LogDirectory, MetaProperties, PartitionDirectory,
+};
 use raftsman_log::fs::{FileSystem, OpenMode};
 use raftsman_log::sim::{Fault, FaultPlan, FaultTarget, MemoryFs};
 use raftsman_log::{FlushTicket, Log, LogConfig, LogError};
@@ -459,5 +461,24 @@ fn a_full_disk_for_one_log_does_not_block_the_flush_of_others() {
         let fs: Arc<dyn FileSystem> = Arc::new(fs.clone());
         let (log, _) = Log::open(fs, found.path, TOPIC_ID, LogConfig::default(), false, 1000, NOW).expect("opened");
         assert_eq!(log.log_end_offset(), 1000);
+    }
+}
+
+#[test]
+fn a_kill_never_leaves_the_recovery_point_of_a_kept_replica() {
+    let at = raftsman_types::TopicIdPartition { topic_id: TOPIC_ID, partition: 0 };
+    let kept = KeptPartition { at, deleted_at: NOW, log_start_offset: 0, high_watermark: 0, log_end_offset: 0 };
+    for skip in 0..30 {
+        let fs = MemoryFs::new();
+        let dir = directory(&fs);
+        drop(make_log(&fs, &dir, "t", 0, TOPIC_ID));
+        dir.write_recovery_points(&[(partition("t", 0), 5)].into()).expect("written");
+        fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip, fault: Fault::Error(std::io::ErrorKind::Other) });
+        let is_kept = dir.keep_partitions(&[(partition("t", 0), kept)]).is_ok();
+        assert_eq!(fs.disarm(), !is_kept);
+        fs.kill();
+        let dir = directory(&fs);
+        let looks_lost = dir.partitions().unwrap().is_empty() && !dir.read_recovery_points().unwrap().is_empty();
+        assert!(!looks_lost, "after {skip} changes");
     }
 }
