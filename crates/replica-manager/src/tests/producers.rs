@@ -119,7 +119,7 @@ fn restarted_with_lost_snapshot(brokers: i32) -> Cluster {
     await_condition("the segment is deleted", || !directory.join(format!("{:020}.log", 0)).exists());
     (1..=brokers).for_each(|broker| cluster.stop(broker));
     for offset in [4, 5] {
-        fs::write(directory.join(format!("{offset:020}.snapshot")), "damaged").unwrap();
+        fs::write(directory.join(format!("{offset:020}.snapshot")), "corrupt").unwrap();
     }
     cluster.boot(1);
     cluster.controller.elect(1, &Vec::from_iter(1..=brokers));

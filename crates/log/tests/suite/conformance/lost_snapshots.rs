@@ -63,7 +63,7 @@ fn run_history(seed: u64) -> bool {
     let (mut source, mut rig) = (filled(start, end), filled(start, end));
     close(&mut rig);
     for offset in base_offsets(&rig, ".snapshot").into_iter().filter(|_| random.random_bool(0.8)) {
-        rig.replace(&format!("{offset:020}.snapshot"), b"damaged");
+        rig.replace(&format!("{offset:020}.snapshot"), b"corrupt");
     }
     let shutdown = if random.random() { PreviousShutdown::Clean } else { PreviousShutdown::Unclean };
     open_for_repair(&mut rig, shutdown, end).expect("opened");
@@ -79,7 +79,7 @@ fn run_history(seed: u64) -> bool {
         assert_eq!(copy.log.lost_snapshot(), lost);
         source.append_batches(usize::try_from(offset - end).unwrap_or(0), 1);
         let snapshot = source.log.snapshot_for_repair(offset).expect("a snapshot");
-        assert!(!rig.log.replace_lost_snapshot(offset, b"damaged").expect("online"));
+        assert!(!rig.log.replace_lost_snapshot(offset, b"corrupt").expect("online"));
         let fault = Fault::Error(ErrorKind::StorageFull);
         rig.fs.inject(FaultPlan { target: FaultTarget::AnyChange, skip: random.random_range(0..8), fault });
         let is_replaced = rig.log.replace_lost_snapshot(offset, &snapshot).is_ok();
@@ -129,7 +129,7 @@ fn an_interrupted_reset_keeps_the_producers_or_knows_that_they_are_lost() {
 #[test]
 fn a_scrub_rewrites_the_first_snapshot_from_memory() {
     let mut rig = filled(5, 7);
-    rig.replace(&format!("{:020}.snapshot", 5), b"damaged");
+    rig.replace(&format!("{:020}.snapshot", 5), b"corrupt");
     rig.log.flush(NOW).expect("flushed");
     assert_eq!(rig.log.restore_side_files().expect("restored"), 1);
     open_for_repair(&mut rig, PreviousShutdown::Unclean, 7).expect("opened");
