@@ -95,7 +95,8 @@ impl LogDirectory {
 
     /// Handles the partitions that have journal entries but no replica in this log directory (`unmatched`). If the
     /// replica may have been lost, saves its entries to separate files. A replica counts as lost if the recovery point
-    /// checkpoint still lists it, because deleting or moving a replica removes it from there.
+    /// checkpoint still lists it, because deleting or moving a replica removes it from there. The checkpoint also lists
+    /// future replicas.
     fn save_unmatched(
         &self,
         content: &JournalContent,
@@ -106,7 +107,8 @@ impl LogDirectory {
             return Ok(());
         }
         let mut missing = self.read_recovery_points()?;
-        for replica in found.iter().filter(|replica| replica.topic_id.is_some()) {
+        let futures = self.future_partitions()?;
+        for replica in found.iter().filter(|replica| replica.topic_id.is_some()).chain(&futures) {
             missing.remove(&TopicPartition { topic: replica.topic.as_str().into(), partition: replica.partition });
         }
         let numbers: BTreeSet<i32> = missing.keys().map(|name| name.partition).collect();

@@ -4,10 +4,12 @@
 use std::path::Path;
 
 use raftsman_log::fs::{FileSystem, OpenMode};
+use raftsman_types::{TopicId, TopicIdPartition, Uuid};
 
-use super::cluster::AT;
-use super::moving_directories::broker::{B, Broker, PATHS};
+use super::cluster::{AT, batch};
+use super::moving_directories::broker::{B, Broker, PATHS, create_topic};
 use super::stale_metadata::{broker_with_old_records, clean_up};
+use crate::{Acks, AppendOrigin};
 
 /// Hides the replica in the first log directory, and restarts the broker with an empty replica in the second. Runs
 /// `meanwhile`, then restores the hidden replica and restarts the broker with both copies.
@@ -92,4 +94,24 @@ fn journalled_records_of_a_directory_that_is_missing_for_one_start_can_be_put_ba
     broker.fs.rename(hidden, replica).unwrap();
     broker.restart(false);
     assert_eq!(broker.values(), broker.acked);
+}
+
+#[test]
+fn a_kill_during_a_move_does_not_make_a_deleted_replica_look_lost() {
+    let mut broker = Broker::start();
+    let deleted = TopicIdPartition { topic_id: TopicId(Uuid([9; 16])), partition: AT.partition };
+    broker.change(|image| create_topic(image, deleted, "deleted", B));
+    broker.produce("moved");
+    broker.move_to(PATHS[1]).unwrap();
+    broker.replicas.step_move();
+    for _ in 0..100 {
+        broker.settle();
+    }
+    broker.replicas.manager().append(deleted, batch(&["gone"]), Acks::All, AppendOrigin::Client).unwrap();
+    broker.settle();
+    broker.change(|image| _ = (image.topics.remove(&deleted.topic_id), image.topic_ids.remove("deleted")));
+    assert_eq!(broker.copies(), 1);
+    broker.reopen(false);
+    let names = broker.fs.list(Path::new(PATHS[1])).unwrap();
+    assert!(names.iter().all(|entry| !entry.name.starts_with("unreplayed_")), "{names:?}");
 }
