@@ -6,6 +6,7 @@
 //! whole segment.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use raftsman_types::Offset;
 
@@ -13,7 +14,7 @@ use super::Log;
 use super::partition_files::{CORRUPT_SUFFIX, Caps};
 use crate::atomic_file::remove_if_exists;
 use crate::error::{LogError, StorageError};
-use crate::fs::DirectoryEntry;
+use crate::fs::{DirectoryEntry, File};
 use crate::producer::{ProducerSnapshot, TransactionSeal, decode_snapshot, encode_snapshot};
 use crate::segment::SegmentPrefix;
 use crate::state_file::StateFile;
@@ -81,6 +82,7 @@ pub struct SnapshotDraft {
     storage: LogStorage,
     generation: u64,
     prefix: SegmentPrefix,
+    batches: Arc<dyn File>,
     producers: Vec<u8>,
     temporary: Option<PathBuf>,
 }
@@ -91,7 +93,7 @@ impl SnapshotDraft {
     /// # Errors
     /// An I/O error. Unless it is transient, the log must be opened again, because a sync may have failed.
     pub fn write(&mut self) -> Result<(), LogError> {
-        let Some(prefix) = self.prefix.complete(&self.storage)? else { return Ok(()) };
+        let Some(prefix) = self.prefix.complete(&self.storage, Arc::clone(&self.batches))? else { return Ok(()) };
         let mut content = vec![VERSION];
         prefix.encode(&mut content);
         content.append(&mut self.producers);
@@ -142,13 +144,13 @@ impl Log {
         self.snapshot_progress.appended_bytes = 0;
         let (storage, end) = (self.storage.clone(), self.log_end_offset);
         let active = self.active();
-        let described = active
-            .prefix(&storage, end)
-            .and_then(|prefix| Ok((prefix, active.transactions.seal(&storage, active.base_offset)?)));
-        let (prefix, seal) = self.take_offline_unless_transient(described)?;
+        let described = active.prefix(&storage, end).and_then(|prefix| {
+            Ok((prefix, active.file(&storage)?, active.transactions.seal(&storage, active.base_offset)?))
+        });
+        let (prefix, batches, seal) = self.take_offline_unless_transient(described)?;
         let producers = encode_snapshot(&self.producers, end, seal);
         self.snapshot_progress.last_snapshot_bytes = producers.len() as u64;
-        Ok(Some(SnapshotDraft { storage, generation: self.generation, prefix, producers, temporary: None }))
+        Ok(Some(SnapshotDraft { storage, generation: self.generation, prefix, batches, producers, temporary: None }))
     }
 
     /// Replaces the recovery snapshot. Discards the draft instead if its batches are not synced, or if the log has been

@@ -1,6 +1,8 @@
 //! The beginning of a segment that crash recovery need not read, because checksums show that it has not changed.
 
 use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
 
 use bytes::{Buf, BufMut};
 use raftsman_records::crc32c;
@@ -9,7 +11,7 @@ use raftsman_types::{Offset, WallTime};
 use super::{LOOKUP_BLOCK_BYTES, Segment};
 use crate::atomic_file::read_rebuildable;
 use crate::error::{IoContext, StorageError};
-use crate::fs::OpenMode;
+use crate::fs::{File, OpenMode};
 use crate::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry, TransactionIndex};
 use crate::producer::TransactionSeal;
 use crate::scanner::{BatchScanner, Scanned};
@@ -32,8 +34,13 @@ pub(crate) struct SegmentPrefix {
 
 impl SegmentPrefix {
     /// Adds the checksums, and syncs the index files. The batches must be in the segment file. Returns `None` if a file
-    /// has changed since [`Segment::prefix`].
-    pub(crate) fn complete(self, storage: &LogStorage) -> Result<Option<SegmentPrefix>, StorageError> {
+    /// has changed since [`Segment::prefix`]. `batches` is the log's own handle, because opening another one would end
+    /// the zero-copy reads of what the segment holds.
+    pub(crate) fn complete(
+        self,
+        storage: &LogStorage,
+        batches: Arc<dyn File>,
+    ) -> Result<Option<SegmentPrefix>, StorageError> {
         for path in Segment::unread(storage, self.base_offset, 0, WallTime(0)).index_paths(storage) {
             match storage.fs.open(&path, OpenMode::Read) {
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
@@ -41,19 +48,24 @@ impl SegmentPrefix {
             }
         }
         let checksums = self.read_indexes(storage)?.map(|indexes| indexes.map(|bytes| crc32c(&bytes)));
-        let both = checksums.zip(self.read_tail_checksum(storage)?);
+        let both = checksums.zip(self.read_tail_checksum(storage, |_| Ok(batches))?);
         Ok(both.map(|(index_checksums, tail_checksum)| SegmentPrefix { index_checksums, tail_checksum, ..self }))
     }
 
     /// Returns whether the segment file still has the prefix's last batches in their place.
     pub(crate) fn matches_batches(&self, storage: &LogStorage) -> Result<bool, StorageError> {
-        Ok(self.read_tail_checksum(storage)? == Some(self.tail_checksum))
+        let open = |path: &Path| storage.fs.open(path, OpenMode::Read).context("open", path);
+        Ok(self.read_tail_checksum(storage, open)? == Some(self.tail_checksum))
     }
 
-    fn read_tail_checksum(&self, storage: &LogStorage) -> Result<Option<u32>, StorageError> {
+    fn read_tail_checksum(
+        &self,
+        storage: &LogStorage,
+        open: impl FnOnce(&Path) -> Result<Arc<dyn File>, StorageError>,
+    ) -> Result<Option<u32>, StorageError> {
         let path = Segment::log_path(storage, self.base_offset);
         let read = || {
-            let file = storage.fs.open(&path, OpenMode::Read).context("open", &path)?;
+            let file = open(&path)?;
             if file.length().context("read", &path)? < self.size {
                 return Ok(None);
             }

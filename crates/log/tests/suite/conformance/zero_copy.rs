@@ -135,6 +135,22 @@ fn zero_copy_returns_the_same_batches_as_a_copy_within_all_limits() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux: zero-copy reads")]
+fn written_batches_stay_pinned_across_a_recovery_snapshot_and_a_roll() {
+    // The kernel may evict a page at any time, so try several logs.
+    let is_pinned = || {
+        let mut rig = Rig::with(&[900_000]);
+        let mut draft = rig.log.begin_recovery_snapshot().expect("begun").expect("the log has batches");
+        draft.write().expect("written");
+        rig.log.install_recovery_snapshot(&mut draft).expect("installed");
+        assert!(rig.directory.path().join("t-0/recovery-snapshot").exists());
+        rig.append(&[900_000, 900_000]);
+        rig.try_read(0, ALL, 1).expect("read").chunks.is_empty() == rig.is_supported
+    };
+    assert!((0..20).any(|_| is_pinned()));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux: zero-copy reads")]
 fn written_batches_are_pinned_until_their_file_is_closed() {
     // The test needs a log whose first read is zero-copy. The kernel may evict a page at any time and so prevent that,
     // so try several logs.
