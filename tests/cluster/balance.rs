@@ -1,8 +1,9 @@
 //! Replicas are spread by `raftsman balance`, brokers are emptied, and the cluster fills new ones
 //! by itself.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use raftsman_client::{Client, Producer, ProducerOptions, ProducerRecord};
 use raftsman_testkit::{
     ClusterOptions, Load, LoadOptions, ProcessCluster, Tools, WAIT_TIMEOUT, wait_until, wait_until_some,
 };
@@ -112,4 +113,33 @@ fn the_replicas_of_a_lost_broker_are_rebuilt_and_health_reports_it() {
         tools.run("health", &[]).is_ok_and(|report| report.contains("kafka-cluster unregister --id 4"))
     });
     load.stop_and_check();
+}
+
+#[test]
+fn a_hot_broker_is_shown_and_hands_over_leaderships() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(3, &[]));
+    let tools = cluster.tools();
+    for (topic, replicas) in [(TOPIC, "1:2:3,1:3:2,1:2:3"), ("idle", "2:3:1,2:1:3,2:3:1,3:1:2,3:2:1,3:1:2")] {
+        tools.run("kafka-topics", &["--create", "--topic", topic, "--replica-assignment", replicas]).expect("a topic");
+    }
+    assert!(balance(&tools, &[]).contains("Nothing has to move"));
+    let write = async |client: &Client| {
+        let producer = Producer::new(client.clone(), ProducerOptions::default());
+        for partition in [0, 1, 2].repeat(8).into_iter().map(Some) {
+            let value = Some(vec![7; 500_000].into());
+            producer
+                .send(ProducerRecord { topic: TOPIC.into(), partition, value, ..Default::default() })
+                .await?
+                .await?;
+        }
+        Ok(())
+    };
+    tools.ask(write).expect("the records are written");
+    let described = tools.run("topics", &["describe", TOPIC]).expect("a description");
+    assert_eq!(described.matches(" kB/s").count(), 3, "{described}");
+    let executed = balance(&tools, &["--execute"]);
+    assert!(executed.contains("Broker 1 leads 200% more traffic") && executed.contains("without data"), "{executed}");
+    wait_until("each broker to lead one busy partition", WAIT_TIMEOUT, || {
+        BTreeSet::from_iter((0..3).map(|partition| tools.leader(TOPIC, partition))).len() == 3
+    });
 }

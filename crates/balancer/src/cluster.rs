@@ -1,7 +1,7 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, PreferredRacks, Rates};
 
 /// The input of a plan.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -9,6 +9,20 @@ pub struct Cluster {
     /// Brokers that hold replicas but are not listed count as away.
     pub brokers: Vec<Broker>,
     pub partitions: Vec<Partition>,
+    /// `leader.preferred.racks`, by the number of the topic.
+    pub preferred_racks: BTreeMap<usize, PreferredRacks>,
+    pub traffic: Traffic,
+}
+
+/// What clients write and read. It counts for each partition's preferred leader.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Traffic {
+    /// By the index of the partition. Idle ones may be missing.
+    pub rates: BTreeMap<usize, Rates>,
+    /// The number of past periods that all brokers have observed.
+    pub periods: usize,
+    /// Whether the current rates suffice to change leaders. Otherwise that needs lasting traffic, as a copy does.
+    pub follows_current: bool,
 }
 
 impl Cluster {

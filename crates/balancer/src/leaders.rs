@@ -1,5 +1,6 @@
 //! Evens out the number of partitions that each broker is the preferred leader of. No data moves.
 
+use crate::Reason;
 use crate::placement::Placement;
 
 /// The brokers' numbers of leaderships may differ by this fraction of the average, because every
@@ -40,7 +41,7 @@ pub(crate) fn even_out(placement: &mut Placement<'_>) {
                 for (handover, to) in path {
                     led[handover.from].retain(|at| *at != handover.partition);
                     led[to].push(handover.partition);
-                    placement.prefer(handover.partition, to);
+                    placement.prefer(handover.partition, to, Reason::Leaders);
                 }
                 has_moved = true;
             }
@@ -63,8 +64,9 @@ fn path_to_fewer(
         let mut next = Vec::new();
         for broker in front {
             for at in led[broker].iter().copied().filter(|at| !placement.partition(*at).is_pinned) {
-                for to in placement.replicas(at).iter().copied() {
-                    if to != from && reached[to].is_none() && placement.brokers()[to].takes() {
+                for to in placement.successors(at) {
+                    let is_new = to != from && reached[to].is_none();
+                    if is_new && !placement.traffic().is_harmed_by(placement.rates(at), broker, to) {
                         reached[to] = Some(Handover { partition: at, from: broker });
                         next.push(to);
                     }

@@ -10,6 +10,9 @@
 //!   down, cordoned, impaired or full get nothing.
 //! - Apart from that, a replica moves only if the gain in evenness exceeds the cost. The cost grows
 //!   with the replica's size, so the load ends up nearly even, not exactly.
+//! - Replicas stay sorted by `leader.preferred.racks`, and one of them is in the best rack.
+//! - A hot broker hands over leaderships. It gives up a replica only if that has been a gain in each
+//!   of the last periods. No move for evenness makes the traffic less even, so none undoes these.
 //! - Whether a move is worth it depends only on where the replicas are. A plan ends when no such
 //!   move is left, so the next plan is empty, unless this one has freed space on a full broker.
 //!
@@ -18,6 +21,7 @@
 
 mod cluster;
 mod drain;
+mod hot_brokers;
 mod leaders;
 mod load;
 mod moves;
@@ -30,9 +34,12 @@ mod space;
 mod spread;
 #[cfg(test)]
 mod tests;
+mod traffic;
+#[cfg(test)]
+mod traffic_tests;
 
-pub use cluster::{Broker, BrokerAvailability, Cluster, Partition};
-pub use load::{Load, loads};
+pub use cluster::{Broker, BrokerAvailability, Cluster, Partition, Traffic};
+pub use load::{Load, hottest, loads};
 pub use moves::{Move, Reason};
 pub use plan::{Plan, Stuck, plan, plan_relief, plan_repair, plan_step};
 pub use replicate::add_replicas;

@@ -1,8 +1,9 @@
 use std::collections::BTreeMap;
 
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, Rates};
 
-use crate::{Cluster, Move};
+use crate::traffic::{HOT, MIN_AVERAGE};
+use crate::{BrokerAvailability, Cluster, Move};
 
 /// What a broker carries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -11,6 +12,8 @@ pub struct Load {
     pub replicas: usize,
     /// Partitions of which the broker is the preferred leader.
     pub leaders: usize,
+    /// The bytes per second that clients currently write to those partitions and read from them.
+    pub traffic: u64,
 }
 
 /// The load of each broker after these moves. Brokers without replicas are included.
@@ -23,8 +26,21 @@ pub fn loads(cluster: &Cluster, moves: &[Move]) -> BTreeMap<BrokerId, Load> {
             let load = loads.entry(*id).or_default();
             load.bytes += partition.bytes;
             load.replicas += 1;
-            load.leaders += usize::from(position == 0);
+            if position == 0 {
+                load.leaders += 1;
+                load.traffic = load.traffic.saturating_add(cluster.traffic.rates.get(&at).map_or(0, Rates::current));
+            }
         }
     }
     loads
+}
+
+/// The broker with the most traffic after these moves, if it is hot, and by how many percent it exceeds the average.
+pub fn hottest(cluster: &Cluster, moves: &[Move]) -> Option<(BrokerId, u64)> {
+    use BrokerAvailability::{Cordoned, Impaired, Present};
+    let loads = loads(cluster, moves);
+    let serving = cluster.brokers.iter().filter(|it| matches!(it.availability, Present | Cordoned | Impaired));
+    let average = loads.values().map(|load| load.traffic as f64).sum::<f64>() / serving.clone().count() as f64;
+    let (most, id) = serving.map(|broker| (loads[&broker.id].traffic, broker.id)).max()?;
+    (most as f64 > HOT * average.max(MIN_AVERAGE)).then(|| (id, (100.0 * most as f64 / average - 100.0).round() as u64))
 }

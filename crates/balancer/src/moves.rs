@@ -18,14 +18,20 @@ pub enum Reason {
     Drain,
     /// Replicas share a rack although another one is free.
     Racks,
+    /// No replica is in the rack that the topic prefers for its leaders.
+    PreferredRack,
     /// A disk is too full.
     Disk,
+    /// A broker has had more traffic than others for long, and other leaders cannot change that.
+    Traffic,
     /// A broker holds more bytes than another one.
     Bytes,
     /// A broker holds more replicas than another one.
     Replicas,
     /// A broker holds more replicas of the topic than another one.
     Topic,
+    /// A broker has more traffic than others. No data moves.
+    LeaderTraffic,
     /// A broker leads more partitions than another one. No data moves.
     Leaders,
 }

@@ -3,6 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
 
+use crate::traffic::{BrokerTraffic, relative_rates};
 use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 
 /// What moving the average replica costs, in units of the gain. With 0.1, brokers end up within about
@@ -27,6 +28,10 @@ pub(crate) struct Placement<'a> {
     replicas: Vec<Vec<usize>>,
     /// The replicas of each partition at the start.
     original: Vec<Vec<usize>>,
+    /// For each topic with preferred racks, the rank of each broker.
+    ranks: BTreeMap<usize, Vec<usize>>,
+    rates: Vec<Vec<f64>>,
+    traffic: BrokerTraffic,
     average_bytes: f64,
     average_replicas: f64,
     /// For each changed partition: the number of its first change, and its strongest reason.
@@ -115,9 +120,21 @@ impl<'a> Placement<'a> {
         let sharing = brokers.iter().filter(|b| b.gives()).count().max(1) as f64;
         let average_bytes = (counted().map(|b| b.bytes).sum::<u64>() as f64 / sharing).max(MIN_AVERAGE_BYTES);
         let average_replicas = (counted().map(|b| b.held.len()).sum::<usize>() as f64 / sharing).max(1.0);
-        let original = replicas.clone();
-        let changed = BTreeMap::new();
-        Placement { cluster, brokers, replicas, original, average_bytes, average_replicas, changed, changes: 0, most }
+        let rates = relative_rates(&cluster.traffic, replicas.len(), sharing as usize);
+        Placement {
+            cluster,
+            original: replicas.clone(),
+            ranks: ranks(cluster, brokers.len()),
+            traffic: BrokerTraffic::new(brokers.len(), &rates, replicas.iter().map(|all| all.first().copied())),
+            rates,
+            brokers,
+            replicas,
+            average_bytes,
+            average_replicas,
+            changed: BTreeMap::new(),
+            changes: 0,
+            most,
+        }
     }
 
     pub fn brokers(&self) -> &[PlacedBroker] {
@@ -138,6 +155,26 @@ impl<'a> Placement<'a> {
 
     pub fn original(&self, at: usize) -> &[usize] {
         &self.original[at]
+    }
+
+    pub fn rates(&self, at: usize) -> &[f64] {
+        &self.rates[at]
+    }
+
+    pub fn traffic(&self) -> &BrokerTraffic {
+        &self.traffic
+    }
+
+    /// How well a broker's rack suits the partition's leader. Less is better.
+    pub fn rank(&self, at: usize, broker: usize) -> usize {
+        self.ranks.get(&self.partition(at).topic).map_or(0, |ranks| ranks[broker])
+    }
+
+    /// The followers that may become the preferred leader. The controller would put any other behind it again.
+    pub fn successors(&self, at: usize) -> impl Iterator<Item = usize> {
+        let replicas = &self.replicas[at];
+        let may_lead = move |id: &usize| self.brokers[*id].takes() && self.rank(at, *id) == self.rank(at, replicas[0]);
+        replicas.iter().copied().skip(1).filter(may_lead)
     }
 
     /// The number of changes so far.
@@ -221,20 +258,30 @@ impl<'a> Placement<'a> {
         self.racks_after(at, from, to) >= self.racks_of(at)
     }
 
-    /// The least loaded of the brokers that can take the replica and leave the partition in the most racks.
+    /// Whether a move for evenness keeps the racks, a replica in the best rack, and the traffic as even as it is.
+    pub fn is_harmless(&self, at: usize, from: usize, to: usize) -> bool {
+        let (leader, successor) = (self.leader_after(at, from, from), self.leader_after(at, from, to));
+        self.keeps_racks(at, from, to)
+            && self.rank(at, successor) <= self.rank(at, leader)
+            && !self.traffic.is_harmed_by(&self.rates[at], leader, successor)
+    }
+
+    fn leader_after(&self, at: usize, from: usize, to: usize) -> usize {
+        let replicas = self.replicas[at].iter().map(|id| if *id == from { to } else { *id });
+        replicas.min_by_key(|id| self.rank(at, *id)).unwrap_or(to)
+    }
+
+    /// The least loaded of the brokers that can take the replica and leave the partition in the most and best racks.
     pub fn best_target(&self, at: usize, from: usize) -> Option<usize> {
         let candidates = (0..self.brokers.len()).filter(|to| self.fits(at, *to));
-        let ranked = candidates.map(|to| (Reverse(self.racks_after(at, from, to)), self.pressure(to), to));
+        let racks = |to| (Reverse(self.racks_after(at, from, to)), self.rank(at, self.leader_after(at, from, to)));
+        let ranked = candidates.map(|to| (racks(to), self.pressure(to), to));
         ranked.min_by(|one, other| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1))).map(|(_, _, to)| to)
     }
 
-    /// Moves a replica. The new one takes the old one's place in the order.
+    /// Moves a replica. The new one takes the old one's place in the order, as far as its rack allows.
     pub fn shift(&mut self, at: usize, from: usize, to: usize, reason: Reason) {
-        for id in &mut self.replicas[at] {
-            if *id == from {
-                *id = to;
-            }
-        }
+        self.set_replicas(at, self.replicas[at].iter().map(|id| if *id == from { to } else { *id }).collect());
         let partition = &self.cluster.partitions[at];
         self.brokers[from].remove(at, partition);
         self.brokers[to].add(at, partition);
@@ -258,16 +305,26 @@ impl<'a> Placement<'a> {
             if restored == *original {
                 self.changed.remove(&at);
             }
-            self.replicas[at] = restored;
+            self.set_replicas(at, restored);
         }
     }
 
     /// Makes a replica of the partition the preferred leader.
-    pub fn prefer(&mut self, at: usize, leader: usize) {
+    pub fn prefer(&mut self, at: usize, leader: usize, reason: Reason) {
         if let Some(position) = self.replicas[at].iter().position(|id| *id == leader) {
+            self.traffic.transfer(&self.rates[at], self.replicas[at][0], leader);
             self.replicas[at].swap(0, position);
-            self.note(at, Reason::Leaders);
+            self.note(at, reason);
         }
+    }
+
+    /// Sorts them by rack, as the controller will, unless they are the original ones.
+    fn set_replicas(&mut self, at: usize, mut replicas: Vec<usize>) {
+        if replicas != self.original[at] {
+            replicas.sort_by_key(|id| self.rank(at, *id));
+        }
+        self.traffic.transfer(&self.rates[at], self.replicas[at][0], replicas[0]);
+        self.replicas[at] = replicas;
     }
 
     fn note(&mut self, at: usize, reason: Reason) {
@@ -285,14 +342,22 @@ impl<'a> Placement<'a> {
         let mut changed: Vec<(Reason, usize, usize)> =
             self.changed.iter().map(|(at, (when, reason))| (*reason, *when, *at)).collect();
         // Moves that even out the load keep the order in which they were planned: the best first.
-        changed
-            .sort_unstable_by_key(|(reason, when, _)| ((*reason).min(Reason::Disk), *reason == Reason::Leaders, *when));
+        changed.sort_unstable_by_key(|(reason, when, _)| {
+            ((*reason).min(Reason::Disk), *reason >= Reason::LeaderTraffic, *when)
+        });
         changed.into_iter().map(|(reason, _, partition)| Move {
             partition,
             replicas: self.replicas[partition].iter().map(|id| self.brokers[*id].id).collect(),
             reason,
         })
     }
+}
+
+/// The listed brokers come first in [`holders`].
+fn ranks(cluster: &Cluster, brokers: usize) -> BTreeMap<usize, Vec<usize>> {
+    let rack = |index: usize| cluster.brokers.get(index)?.rack.as_deref();
+    let topics = cluster.preferred_racks.iter().filter(|(_, racks)| !racks.is_empty());
+    topics.map(|(topic, racks)| (*topic, (0..brokers).map(|index| racks.rank(rack(index))).collect())).collect()
 }
 
 /// All brokers, including those that are not listed but appear in a partition's replicas.

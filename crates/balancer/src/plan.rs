@@ -1,7 +1,7 @@
 use raftsman_types::BrokerId;
 
 use crate::placement::Placement;
-use crate::{Cluster, Move, drain, leaders, racks, relieve, spread};
+use crate::{Cluster, Move, drain, hot_brokers, leaders, racks, relieve, spread};
 
 /// The most rounds of planning. The steps are repeated because a later one can free space for an
 /// earlier one.
@@ -51,6 +51,7 @@ pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
         let before = placement.changes();
         drain::drain(&mut placement);
         racks::separate(&mut placement);
+        racks::supply_preferred(&mut placement);
         relieve::relieve(&mut placement);
         spread::spread(&mut placement);
         if placement.is_full() || placement.changes() == before || round == MAX_ROUNDS {
@@ -62,8 +63,21 @@ pub fn plan_step(cluster: &Cluster, most: usize) -> Plan {
     // A partial plan evens out leaders only if no replica has to move, because later moves would
     // change the leaders again.
     if most == usize::MAX || placement.moved().next().is_none() {
-        leaders::even_out(&mut placement);
+        choose_leaders(&mut placement, cluster);
     }
     // One chain of handovers can change several partitions, so the plan may exceed `most`.
     Plan { moves: placement.moved().take(most).collect(), stuck: drain::stuck(&placement) }
+}
+
+/// A change of the traffic can make further moves harmless, and a copy for traffic can make them necessary.
+fn choose_leaders(placement: &mut Placement<'_>, cluster: &Cluster) {
+    for _ in 0..MAX_ROUNDS {
+        let before = placement.changes();
+        hot_brokers::relieve(placement, &cluster.traffic);
+        leaders::even_out(placement);
+        if cluster.traffic.rates.is_empty() || placement.changes() == before {
+            return;
+        }
+        spread::spread(placement);
+    }
 }

@@ -1,4 +1,4 @@
-//! Moves replicas of a partition that share a rack into different racks.
+//! Moves replicas of a partition that share a rack into different racks, and into the rack that its topic prefers.
 
 use std::collections::BTreeSet;
 
@@ -34,4 +34,34 @@ fn into_another_rack(placement: &Placement<'_>, at: usize) -> Option<(usize, usi
     let from = shared.max_by(|one, other| pressure(one).total_cmp(&pressure(other)))?;
     let to = free.min_by(|one, other| pressure(one).total_cmp(&pressure(other)))?;
     Some((from, to))
+}
+
+/// Gives each partition a replica in the best rack that can take one.
+pub(crate) fn supply_preferred(placement: &mut Placement<'_>) {
+    for at in 0..placement.partitions() {
+        if placement.is_full() {
+            return;
+        }
+        if let Some((from, to)) = into_better_rack(placement, at) {
+            placement.shift(at, from, to, Reason::PreferredRack);
+        }
+    }
+}
+
+fn into_better_rack(placement: &Placement<'_>, at: usize) -> Option<(usize, usize)> {
+    let (brokers, replicas) = (placement.brokers(), placement.replicas(at));
+    let best = replicas
+        .iter()
+        .map(|id| placement.rank(at, *id))
+        .min()
+        .filter(|rank| *rank > 0 && !placement.partition(at).is_pinned)?;
+    let compare = |one: &usize, other: &usize| {
+        let by_rank = placement.rank(at, *one).cmp(&placement.rank(at, *other));
+        by_rank.then(placement.pressure(*one).total_cmp(&placement.pressure(*other)))
+    };
+    let to =
+        (0..brokers.len()).filter(|to| placement.rank(at, *to) < best && placement.fits(at, *to)).min_by(compare)?;
+    let leaving =
+        replicas.iter().copied().filter(|from| brokers[*from].gives() && placement.keeps_racks(at, *from, to));
+    Some((leaving.max_by(compare)?, to))
 }

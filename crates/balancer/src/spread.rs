@@ -45,7 +45,7 @@ fn best_between(placement: &Placement<'_>, from: usize, to: usize) -> Option<usi
         if best.is_none_or(|(most, first)| worth > most || (worth == most && at < first))
             && !placement.partition(at).is_pinned
             && placement.fits(at, to)
-            && placement.keeps_racks(at, from, to)
+            && placement.is_harmless(at, from, to)
         {
             best = Some((worth, at));
         }
@@ -90,5 +90,5 @@ fn can_return(placement: &Placement<'_>, at: usize, from: usize, home: usize) ->
     !holder.is_emptied()
         && has_space
         && placement.gain(at, from, home).total() >= -MIN_GAIN
-        && placement.keeps_racks(at, from, home)
+        && placement.is_harmless(at, from, home)
 }

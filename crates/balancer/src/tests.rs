@@ -14,16 +14,20 @@ use crate::{loads, plan, plan_relief, plan_repair, plan_step};
 const CLUSTERS: u64 = 2_000;
 const MIB: u64 = 1 << 20;
 
-fn broker(id: i32, rack: Option<&str>, availability: BrokerAvailability) -> Broker {
+pub fn broker(id: i32, rack: Option<&str>, availability: BrokerAvailability) -> Broker {
     Broker { id: BrokerId(id), rack: rack.map(Arc::from), availability, capacity: None }
 }
 
-fn partition(replicas: &[i32], bytes: u64) -> Partition {
+pub fn cluster_of(brokers: Vec<Broker>, partitions: Vec<Partition>) -> Cluster {
+    Cluster { brokers, partitions, ..Cluster::default() }
+}
+
+pub fn partition(replicas: &[i32], bytes: u64) -> Partition {
     Partition { topic: 0, replicas: replicas.iter().copied().map(BrokerId).collect(), bytes, is_pinned: false }
 }
 
 /// A cluster of up to 12 brokers, from nearly empty to very uneven.
-fn draw(seed: u64) -> Cluster {
+pub fn draw(seed: u64) -> Cluster {
     let mut rng = StdRng::seed_from_u64(seed);
     let count = rng.random_range(1..=12);
     let racks = ["a", "b", "c", "d"];
@@ -60,7 +64,7 @@ fn draw(seed: u64) -> Cluster {
         }
     });
     let partitions = partitions.collect();
-    Cluster { brokers, partitions }
+    cluster_of(brokers, partitions)
 }
 
 fn draw_size(rng: &mut impl Rng, kind: i32) -> u64 {
@@ -74,7 +78,7 @@ fn draw_size(rng: &mut impl Rng, kind: i32) -> u64 {
     mib * MIB
 }
 
-fn after(cluster: &Cluster, moves: &[Move]) -> Cluster {
+pub fn after(cluster: &Cluster, moves: &[Move]) -> Cluster {
     let mut next = cluster.clone();
     for moved in moves {
         next.partitions[moved.partition].replicas = moved.replicas.clone();
@@ -121,7 +125,7 @@ fn unevenness(cluster: &Cluster) -> f64 {
     counted().map(of).sum::<f64>() + of_topics.values().map(|part| part.powi(2)).sum::<f64>()
 }
 
-fn check_partition(cluster: &Cluster, moved: &Move) {
+pub fn check_partition(cluster: &Cluster, moved: &Move) {
     let holders = holders(cluster);
     let before = &cluster.partitions[moved.partition];
     let distinct: BTreeSet<BrokerId> = moved.replicas.iter().copied().collect();
@@ -225,7 +229,7 @@ fn with_a_new_broker(seed: u64, brokers: i32, partitions: usize) -> Cluster {
         Partition { topic: at / 30, ..partition(&replicas, rng.random_range(500..1500) * MIB) }
     });
     let partitions = partitions.collect();
-    Cluster { brokers: (1..=brokers + 1).map(|id| broker(id, None, BrokerAvailability::Present)).collect(), partitions }
+    cluster_of((1..=brokers + 1).map(|id| broker(id, None, BrokerAvailability::Present)).collect(), partitions)
 }
 
 #[test]
@@ -260,7 +264,7 @@ fn a_few_bytes_move_nothing() {
     let present = |id| broker(id, None, BrokerAvailability::Present);
     let with = |bytes: u64| {
         let partitions = (0..12).map(|at| partition(&[at % 3 + 1], if at % 3 == 0 { bytes } else { 0 })).collect();
-        Cluster { brokers: (1..=3).map(present).collect(), partitions }
+        cluster_of((1..=3).map(present).collect(), partitions)
     };
     assert_eq!(plan(&with(MIB)).moves, []);
     assert_ne!(plan(&with(1_000 * MIB)).moves, []);
@@ -290,12 +294,12 @@ fn small_steps_lead_to_the_same_end() {
 fn a_small_cluster_is_planned_as_a_person_would() {
     let [present, leaving] = [BrokerAvailability::Present, BrokerAvailability::Leaving];
     let three = |last| vec![broker(1, Some("a"), present), broker(2, Some("b"), present), broker(3, Some("b"), last)];
-    let cluster = Cluster { brokers: three(present), partitions: vec![partition(&[2, 3], 10)] };
+    let cluster = cluster_of(three(present), vec![partition(&[2, 3], 10)]);
     let racks = plan(&cluster).moves;
     assert_eq!((racks.len(), racks[0].reason), (1, Reason::Racks), "{racks:?}");
     assert!(racks[0].replicas.contains(&BrokerId(1)));
 
-    let cluster = Cluster { brokers: three(leaving), partitions: vec![partition(&[3], 10), partition(&[1, 2, 3], 10)] };
+    let cluster = cluster_of(three(leaving), vec![partition(&[3], 10), partition(&[1, 2, 3], 10)]);
     let drained = plan(&cluster);
     let stuck = Stuck { partition: 1, broker: BrokerId(3), would_lose_rack: false };
     assert_eq!(drained.stuck, [stuck], "two brokers cannot have three replicas");
@@ -303,12 +307,12 @@ fn a_small_cluster_is_planned_as_a_person_would() {
     assert_eq!(reasons, [Reason::Drain, Reason::Leaders], "broker 1 would lead both");
 
     let led_by_one = vec![partition(&[1, 2], 0); 6];
-    let cluster = Cluster { brokers: vec![broker(1, None, present), broker(2, None, present)], partitions: led_by_one };
+    let cluster = cluster_of(vec![broker(1, None, present), broker(2, None, present)], led_by_one);
     let leaders = plan(&cluster).moves;
     assert_eq!(leaders.iter().map(|moved| moved.reason).collect::<Vec<_>>(), [Reason::Leaders; 3]);
 
     assert_eq!(plan(&Cluster::default()), Plan::default());
-    let unlisted = Cluster { brokers: three(present), partitions: vec![partition(&[9], 5)] };
+    let unlisted = cluster_of(three(present), vec![partition(&[9], 5)]);
     assert_eq!(plan(&unlisted), Plan::default(), "broker 9 is not there, so it may come back");
 }
 
@@ -318,7 +322,7 @@ fn replicas_are_added_on_available_brokers_in_other_racks() {
     let brokers = [(1, "a", Present), (2, "a", Present), (3, "b", Present), (4, "b", Present), (5, "c", Cordoned)];
     let brokers = brokers.map(|(id, rack, availability)| broker(id, Some(rack), availability)).into();
     let partitions = vec![partition(&[1], 0), partition(&[1], 0), partition(&[1, 3, 4], 0), partition(&[1], 0)];
-    let cluster = Cluster { brokers, partitions };
+    let cluster = cluster_of(brokers, partitions);
     let added = |partitions: &[usize], factor| -> Vec<Vec<i32>> {
         let moves = crate::add_replicas(&cluster, partitions, factor).moves;
         moves.iter().map(|moved| moved.replicas.iter().map(|id| id.0).collect()).collect()
@@ -335,7 +339,7 @@ fn a_drain_waits_for_a_broker_that_keeps_the_rack() {
     {
         let brokers = [(1, "a", Present), (2, "a", Present), (3, "b", Present), (4, "c", emptied), (5, "c", neighbor)];
         let brokers = brokers.map(|(id, rack, availability)| broker(id, Some(rack), availability)).into();
-        let planned = plan(&Cluster { brokers, partitions: vec![partition(&[1, 3, 4], 0)] });
+        let planned = plan(&cluster_of(brokers, vec![partition(&[1, 3, 4], 0)]));
         assert_eq!(planned.moves.first().map(|moved| moved.replicas[2].0), target, "{emptied:?} beside {neighbor:?}");
         assert_eq!(planned.stuck.first().map(|stuck| stuck.would_lose_rack), target.is_none().then_some(true));
     }
@@ -346,7 +350,7 @@ fn a_repair_begins_with_the_fewest_survivors_and_moves_nothing_else() {
     let availability = |id| if id == 1 { BrokerAvailability::Lost } else { BrokerAvailability::Present };
     let brokers = (1..=5).map(|id| broker(id, None, availability(id))).collect();
     let partitions = [vec![partition(&[1, 2, 3], 9), partition(&[1, 2], 1)], vec![partition(&[2], 0); 20]].concat();
-    let moves = plan_repair(&Cluster { brokers, partitions }, 10).moves;
+    let moves = plan_repair(&cluster_of(brokers, partitions), 10).moves;
     assert_eq!(Vec::from_iter(moves.iter().map(|moved| moved.partition)), [1, 0]);
 }
 
@@ -354,6 +358,6 @@ fn a_repair_begins_with_the_fewest_survivors_and_moves_nothing_else() {
 fn a_full_disk_gives_up_the_smallest_replica_that_suffices() {
     let with = |id, capacity| Broker { capacity: Some(capacity), ..broker(id, None, BrokerAvailability::Present) };
     let partitions = [100, 30, 5].map(|bytes| partition(&[1], bytes)).into();
-    let moves = plan_relief(&Cluster { brokers: vec![with(1, 120), with(2, 120)], partitions }, 10);
+    let moves = plan_relief(&cluster_of(vec![with(1, 120), with(2, 120)], partitions), 10);
     assert_eq!(moves, [Move { partition: 1, replicas: vec![BrokerId(2)], reason: Reason::Disk }]);
 }

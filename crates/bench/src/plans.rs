@@ -45,7 +45,11 @@ fn cluster(used: i32, brokers: i32, partitions: usize) -> Cluster {
         }
         Partition { topic: at / 12, replicas, bytes: 1 << rng.random_range(10..34), is_pinned: false }
     };
-    Cluster { partitions: (0..partitions).map(&mut draw).collect(), brokers: (0..brokers).map(broker).collect() }
+    Cluster {
+        partitions: (0..partitions).map(&mut draw).collect(),
+        brokers: (0..brokers).map(broker).collect(),
+        ..Cluster::default()
+    }
 }
 
 fn measure(what: &str, cluster: &Cluster, plan: impl Fn(&Cluster) -> Plan) {

@@ -17,6 +17,11 @@ pub fn rate(text: &str) -> Result<i64, String> {
         .ok_or_else(|| "expected bytes per second, like 50000000 or 50MB".to_owned())
 }
 
+/// A rate of bytes.
+pub fn per_second(bytes: u64) -> String {
+    format!("{}/s", size(bytes))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -46,7 +46,10 @@ pub use admin::{
     ShareGroupDescription, ShareOffset, SharePosition, StreamsGroupDescription, StreamsMember, StreamsSubtopology,
     StreamsTasks, TransactionDescription, TransactionFilter, TransactionListing, UserScram, WaitingRecords,
 };
-pub use admin::{Adjustment, MaintenanceAction, OffsetPlan, Offsets, PlanError, ResetTo, TokenDescription};
+pub use admin::{
+    Adjustment, ClusterTraffic, MaintenanceAction, MaintenanceTarget, OffsetPlan, Offsets, PlanError, ResetTo,
+    TokenDescription,
+};
 pub use assignor::Assignor;
 pub use client::{Client, Lane};
 pub use connection::Connection;

@@ -7,7 +7,7 @@ use raftsman_http::query::Query;
 use raftsman_http::response::{Failure, HandlerResult, Json};
 use raftsman_metadata::Resource;
 use raftsman_settings::ConfigKey;
-use raftsman_types::{ErrorCode, TopicPartition};
+use raftsman_types::{ErrorCode, Rates, TopicPartition};
 use serde_json::{Value, json};
 
 use crate::disks::Disks;
@@ -17,12 +17,17 @@ use crate::user::ConsoleUser;
 /// The most moving partitions that are listed.
 const MOVES: usize = 200;
 
-/// The log directories of all brokers that respond.
+/// The log directories and the traffic of all brokers that respond.
 pub(crate) async fn disks(user: ConsoleUser) -> HandlerResult {
     let disks = user.disks().await;
     let directory = |description| directory(description, &user);
     let brokers = disks.brokers.iter().map(|(id, directories)| {
-        json!({ "broker": id, "directories": directories.iter().map(directory).collect::<Vec<_>>() })
+        let traffic = disks.traffic.brokers.get(id).map(|partitions| {
+            let visible = partitions.iter().filter(|(at, _)| user.may_describe(Resource::Topic(&at.topic)));
+            let Rates { written, read, .. } = visible.map(|(_, rates)| rates).sum();
+            json!({ "written": written, "read": read })
+        });
+        json!({ "broker": id, "directories": directories.iter().map(directory).collect::<Vec<_>>(), "traffic": traffic })
     });
     Ok(Json(json!({ "brokers": brokers.collect::<Vec<_>>(), "isHidden": !user.may_describe(Resource::Cluster) })))
 }

@@ -1,11 +1,11 @@
-//! Replica sizes and disk usage. All brokers are queried together, and the result is cached for a
+//! Replica sizes, traffic and disk usage. All brokers are queried together, and the result is cached for a
 //! few seconds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftsman_client::{Client, LogDirDescription};
+use raftsman_client::{Client, ClusterTraffic, LogDirDescription};
 use raftsman_env::task::JoinSet;
 use raftsman_env::time::Instant;
 use raftsman_types::TopicPartition;
@@ -18,6 +18,7 @@ const FRESH: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(super) struct Disks {
     pub brokers: BTreeMap<i32, Vec<LogDirDescription>>,
+    pub traffic: ClusterTraffic,
     replicas: BTreeMap<TopicPartition, Vec<Replica>>,
 }
 
@@ -42,7 +43,7 @@ impl Disks {
                 }
             }
         }
-        Disks { brokers, replicas }
+        Disks { brokers, replicas, ..Disks::default() }
     }
 
     pub fn replicas(&self, at: &TopicPartition) -> &[Replica] {
@@ -82,6 +83,7 @@ async fn ask(client: &Client) -> Disks {
         let client = client.clone();
         asked.spawn(async move { (id, client.describe_log_dirs(id).await) });
     }
+    let traffic = client.traffic(&Vec::from_iter(known.brokers.keys().copied()), None, 0).await;
     let mut brokers = BTreeMap::new();
     while let Some(outcome) = asked.join_next().await {
         match outcome {
@@ -94,7 +96,7 @@ async fn ask(client: &Client) -> Disks {
             }
         }
     }
-    Disks::new(brokers)
+    Disks { traffic, ..Disks::new(brokers) }
 }
 
 #[cfg(test)]

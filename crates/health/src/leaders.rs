@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_client::{Client, Metadata, PartitionMetadata, describe_unserved};
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::UNSERVED;
-use raftsman_settings::topic;
 use raftsman_types::TopicPartition;
 use tokio::time::{Instant, timeout_at};
 
@@ -35,10 +34,15 @@ pub fn unconfirmed(metadata: &Metadata, responsive: &BTreeSet<i32>) -> Vec<Strin
     partitions_where(metadata, |_, partition| partition.leader.is_some_and(|id| !responsive.contains(&id)))
 }
 
-/// `min.insync.replicas` by topic, if it can be read.
-pub async fn min_in_sync(client: &Client, metadata: &Metadata, deadline: Instant) -> Option<BTreeMap<String, String>> {
-    let names: Vec<&str> = metadata.topics.keys().map(|name| &**name).collect();
-    timeout_at(deadline, client.topic_config(&names, topic::MIN_INSYNC_REPLICAS.name())).await.ok()?.ok()
+/// A setting's value by topic, if it can be read.
+pub async fn setting(
+    client: &Client,
+    metadata: &Metadata,
+    name: &str,
+    deadline: Instant,
+) -> Option<BTreeMap<String, String>> {
+    let topics: Vec<&str> = metadata.topics.keys().map(|topic| &**topic).collect();
+    timeout_at(deadline, client.topic_config(&topics, name)).await.ok()?.ok()
 }
 
 /// How many brokers may fail while every partition still takes records with `acks=all`.

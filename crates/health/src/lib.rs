@@ -24,10 +24,11 @@ mod zones;
 
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join};
 use raftsman_client::{Client, ClientError, ClientOptions, ClusterDescription, Metadata};
 use raftsman_conditions::Condition;
 use raftsman_conditions::table::CONDITIONS_UNKNOWN;
+use raftsman_settings::topic::{LEADER_PREFERRED_RACKS, MIN_INSYNC_REPLICAS};
 use tokio::time::{Instant, timeout_at};
 
 pub use nodes::CLIENT_ID;
@@ -101,13 +102,23 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         queues::correct(client, &view.topics, &mut reports.checked.conditions, deadline).await;
         (reports, unserved, reach)
     };
-    let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), min_in_sync, level) = tokio::join!(
+    let setting = |name| leaders::setting(server, &view.topics, name, deadline);
+    let settings = join(setting(MIN_INSYNC_REPLICAS.name()), setting(LEADER_PREFERRED_RACKS.name()));
+    let (
+        (mut reports, unserved, reach),
+        deletion,
+        links,
+        directories,
+        (nodes, quorum),
+        (min_in_sync, preferred_racks),
+        level,
+    ) = tokio::join!(
         brokers,
         deletion::ask(server, deadline, flags),
         links::ask(slow, deadline),
         directories::ask(server, client, &view.cluster, &view.topics, deadline),
         membership,
-        leaders::min_in_sync(server, &view.topics, deadline),
+        settings,
         metadata_level::ask(server, deadline, flags),
     );
     refresh(server, view, &quorum, deadline).await?;
@@ -138,6 +149,7 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
     }
     let zones = zones::Zones::of(&view.cluster);
     report.conditions.extend(zones.conditions(&quorum));
+    report.conditions.extend(preferred_racks.iter().flat_map(|values| zones.unmet_preferences(&view.topics, values)));
     report.zones = zones.line(&quorum, &view.topics, min_in_sync.as_ref().filter(|_| !is_stale));
     report.excuse_replaced_brokers(&view.topics);
     report.responsive = nodes.responsive;

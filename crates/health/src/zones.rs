@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_client::{ClusterDescription, Metadata};
 use raftsman_conditions::Condition;
-use raftsman_conditions::table::{MISSING_RACK, QUORUM_IN_ONE_RACK};
-use raftsman_types::listed;
+use raftsman_conditions::table::{MISSING_RACK, PREFERRED_RACK, QUORUM_IN_ONE_RACK};
+use raftsman_types::{PreferredRacks, listed};
 
 use super::quorum::Quorum;
+use super::report::partitions_where;
 
 const MAX_NAMES: usize = 10;
 
@@ -32,6 +33,31 @@ impl<'a> Zones<'a> {
             Condition::new(&MISSING_RACK, format!("some brokers have broker.rack, but these have none: {without}"))
         });
         missing.into_iter().chain(self.concentrated_quorum(quorum)).collect()
+    }
+
+    /// `values` has each topic's `leader.preferred.racks`.
+    pub fn unmet_preferences(&self, topics: &Metadata, values: &BTreeMap<String, String>) -> Vec<Condition> {
+        let preferences = BTreeMap::from_iter(values.iter().map(|(topic, it)| (&**topic, PreferredRacks::parse(it))));
+        let is_unknown = |rack: &&str| !self.names.contains(rack);
+        let unknown = BTreeSet::from_iter(preferences.values().flat_map(PreferredRacks::racks).filter(is_unknown));
+        let asking = preferences.iter().filter(|(_, it)| it.racks().any(|rack| is_unknown(&rack)));
+        let asking = listed(asking.map(|(topic, _)| topic), MAX_NAMES);
+        let lacking = partitions_where(topics, |topic, partition| {
+            let Some(preferred) = preferences.get(topic) else { return false };
+            let held = partition.replicas.iter().map(|id| preferred.rank(self.racks.get(id).copied())).min();
+            self.names.iter().any(|rack| Some(preferred.rank(Some(rack))) < held)
+        });
+        let messages = [
+            (!unknown.is_empty()).then(|| {
+                format!(
+                    "no broker is in {}, which leader.preferred.racks names for {asking}",
+                    listed(unknown, MAX_NAMES)
+                )
+            }),
+            (!lacking.is_empty())
+                .then(|| format!("the preferred rack has no replica of {}", listed(lacking, MAX_NAMES))),
+        ];
+        messages.into_iter().flatten().map(|message| Condition::new(&PREFERRED_RACK, message)).collect()
     }
 
     /// One voter, or fewer than three racks, leave no better placement.
@@ -126,6 +152,26 @@ mod tests {
         let figures =
             line.map(|line| Vec::from_iter(line.split('\t').filter_map(|it| it.split(": ").nth(1))).join(" "));
         (figures, zones.conditions(&quorum).iter().map(|condition| condition.kind.name).collect())
+    }
+
+    #[test]
+    fn a_preference_needs_a_broker_and_a_replica_in_its_rack() {
+        let broker =
+            |(rack, node_id): (&str, i32)| NodeDescription { node_id, rack: Some(rack.into()), ..Default::default() };
+        let brokers = ["a", "b", "b", "c"].into_iter().zip(1..).map(broker).collect();
+        let cluster = ClusterDescription { brokers, ..Default::default() };
+        for (value, expected) in
+            [("", None), ("b,c", None), ("c+a", None), ("c,a", Some("of t-0")), ("x,a", Some("in x"))]
+        {
+            let values = [("t".to_owned(), value.to_owned())].into();
+            let mut found = Zones::of(&cluster).unmet_preferences(&topics(Some(1), &[1, 2]), &values);
+            assert_eq!(
+                found.pop().map(|it| it.message.contains(expected.unwrap_or("?"))),
+                expected.map(|_| true),
+                "{value}"
+            );
+            assert!(found.is_empty(), "{value}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use raftsman_env::sync::Mutex;
 use raftsman_metadata::{MetadataImage, RemoteLog};
-use raftsman_types::{Counter, Offset};
+use raftsman_types::{Counter, Offset, Rates, TrafficMeter, WallTime};
 
 use crate::{AppendError, Appended, BucketTraffic, FetchError};
 
@@ -19,6 +19,9 @@ pub struct TopicTraffic {
     pub failed_writes: Counter,
     /// Reads that failed because of corrupt data, the disk, object storage, or too many open files.
     pub failed_reads: Counter,
+    /// The partitions that have had traffic. A meter outlives its replica, so that a partition that has just moved does
+    /// not look idle.
+    meters: Mutex<BTreeMap<i32, Arc<Mutex<TrafficMeter>>>>,
 }
 
 #[derive(Debug, Default)]
@@ -106,6 +109,17 @@ pub struct AssignedPartitions {
 }
 
 impl TopicTraffic {
+    pub(crate) fn meter(&self, partition: i32) -> Arc<Mutex<TrafficMeter>> {
+        self.meters.lock().entry(partition).or_default().clone()
+    }
+
+    /// The rates of the partitions that are not idle.
+    pub(crate) fn rates(&self, now: WallTime, periods: usize) -> Vec<(i32, Rates)> {
+        let meters = self.meters.lock().clone();
+        let rates = meters.into_iter().map(|(partition, meter)| (partition, meter.lock().rates(now, periods)));
+        rates.filter(|(_, rates)| !rates.is_idle()).collect()
+    }
+
     pub(crate) fn appended(&self, bytes: usize, outcome: &Result<Appended, AppendError>) {
         match outcome {
             Ok(appended) if appended.duplicate => {}
@@ -142,6 +156,10 @@ impl ReplicaMetrics {
     /// The counters of each topic that has or had a replica here, by name.
     pub fn topics(&self) -> Vec<(Arc<str>, Arc<TopicTraffic>)> {
         self.topics.lock().iter().map(|(name, traffic)| (name.clone(), traffic.clone())).collect()
+    }
+
+    pub(crate) fn known_topic(&self, name: &str) -> Option<(Arc<str>, Arc<TopicTraffic>)> {
+        self.topics.lock().get_key_value(name).map(|(name, traffic)| (name.clone(), traffic.clone()))
     }
 
     pub(crate) fn topic(&self, name: &Arc<str>) -> Arc<TopicTraffic> {

@@ -97,7 +97,7 @@ fn requests() -> [(&'static str, Bytes); 10] {
     [
         ("Metadata", frame_of_version(&MetadataRequest { topics: None, ..Default::default() }, 9)),
         ("DescribeTopicPartitions", frame_of_version(&DescribeTopicPartitionsRequest::default(), 0)),
-        ("DescribeLogDirs", frame_of_version(&DescribeLogDirsRequest { topics: None }, 4)),
+        ("DescribeLogDirs", frame_of_version(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4)),
         ("DescribeConfigs", frame_of_version(&configs, 4)),
         ("ListConfigResources", frame_of_version(&ListConfigResourcesRequest::default(), 1)),
         ("ListGroups", frame_of_version(&ListGroupsRequest::default(), 4)),

@@ -41,7 +41,12 @@ pub fn topics(size: usize) -> Result<Trial> {
     records(&trial)?;
     descriptions(&trial)?;
     trial.request("Metadata, all topics", Tenfold, &MetadataRequest { topics: None, ..Default::default() }, 12)?;
-    trial.request("DescribeLogDirs, all replicas", Tenfold, &DescribeLogDirsRequest { topics: None }, 4)?;
+    trial.request(
+        "DescribeLogDirs, all replicas",
+        Tenfold,
+        &DescribeLogDirsRequest { topics: None, ..Default::default() },
+        4,
+    )?;
     let all = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
     trial.request("ListPartitionReassignments, all topics, none is moving", Same, &all, 0)?;
     settings(&trial)?;
@@ -127,7 +132,12 @@ pub fn directories(size: usize) -> Result<Trial> {
             trial.ask(&AlterReplicaLogDirsRequest { dirs }, 2)
         })?;
         records(&trial)?;
-        trial.request("DescribeLogDirs, all replicas", Tenfold, &DescribeLogDirsRequest { topics: None }, 4)?;
+        trial.request(
+            "DescribeLogDirs, all replicas",
+            Tenfold,
+            &DescribeLogDirsRequest { topics: None, ..Default::default() },
+            4,
+        )?;
         lifecycle(&trial, "other-")?;
         trial.idle()?;
         trial.cluster.borrow_mut().kill_all_at_once();
@@ -173,7 +183,7 @@ fn descriptions(trial: &Trial) -> Result {
         4,
     )?;
     let topics = Some(vec![DescribableLogDirTopic { topic: name(), partitions: vec![0] }]);
-    trial.request("DescribeLogDirs, one replica", Same, &DescribeLogDirsRequest { topics }, 4)?;
+    trial.request("DescribeLogDirs, one replica", Same, &DescribeLogDirsRequest { topics, ..Default::default() }, 4)?;
     let topics = Some(vec![ListPartitionReassignmentsTopics { name: name(), partition_indexes: vec![0] }]);
     let one = ListPartitionReassignmentsRequest { topics, ..Default::default() };
     trial.request("ListPartitionReassignments, one partition", Same, &one, 0)

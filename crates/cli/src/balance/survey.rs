@@ -2,7 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::join_all;
-use raftsman_balancer::{Broker, BrokerAvailability, Cluster, MAX_BYTES, Partition, Plan, Space, add_replicas, plan};
+use raftsman_balancer::{
+    Broker, BrokerAvailability, Cluster, MAX_BYTES, Partition, Plan, Space, Traffic, add_replicas, plan,
+};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count};
 use raftsman_cli_support::visibility::all_topics;
@@ -11,8 +13,8 @@ use raftsman_client::{
 };
 use raftsman_kafka_tools::reassign_partitions::plan::Plan as Assignment;
 use raftsman_metadata::BalancerSettings;
-use raftsman_settings::node;
-use raftsman_types::{BrokerId, ErrorCode, TopicPartition};
+use raftsman_settings::{node, topic};
+use raftsman_types::{BrokerId, ErrorCode, PreferredRacks, Rates, TRAFFIC_PERIODS, TopicPartition};
 
 use super::BalanceArguments;
 
@@ -30,6 +32,8 @@ pub struct ClusterSnapshot {
     pub leaderless: BTreeSet<usize>,
     /// How full each broker's disks are, where that is known.
     pub disks: BTreeMap<BrokerId, Space>,
+    /// The current traffic of each broker that has reported it.
+    pub traffic: BTreeMap<BrokerId, Rates>,
     /// How full disks may get, in percent.
     pub max_disk_usage: u64,
     /// `--min-replication-factor`, and the positions of the selected partitions with fewer replicas.
@@ -69,7 +73,33 @@ impl ClusterSnapshot {
         if let Some(factor) = arguments.min_replication_factor.map(usize::from) {
             found.below_factor = Some((factor, found.partitions_below(factor, &arguments.only_topics)?));
         }
+        found.add_preferred_racks(client).await?;
+        found.add_traffic(client, &live).await;
         Ok(found)
+    }
+
+    async fn add_preferred_racks(&mut self, client: &Client) -> Result<(), Failure> {
+        if self.cluster.brokers.iter().all(|broker| broker.rack.is_none()) {
+            return Ok(());
+        }
+        let topics = self.partitions.iter().zip(&self.cluster.partitions);
+        let numbers = BTreeMap::from_iter(topics.map(|(at, partition)| (&*at.topic, partition.topic)));
+        let names = Vec::from_iter(numbers.keys().copied());
+        let values = client.topic_config(&names, topic::LEADER_PREFERRED_RACKS.name()).await?;
+        let preferred = numbers.iter().filter_map(|(name, number)| Some((*number, values.get(*name)?)));
+        self.cluster.preferred_racks =
+            preferred.map(|(number, value)| (number, PreferredRacks::parse(value))).collect();
+        Ok(())
+    }
+
+    async fn add_traffic(&mut self, client: &Client, brokers: &[i32]) {
+        let traffic = client.traffic(brokers, None, TRAFFIC_PERIODS).await;
+        self.traffic =
+            traffic.brokers.iter().map(|(id, partitions)| (BrokerId(*id), partitions.values().sum())).collect();
+        let mut sums = traffic.partitions();
+        let rates = self.partitions.iter().enumerate().filter_map(|(index, at)| Some((index, sums.remove(at)?)));
+        let (periods, follows_current) = (traffic.periods.unwrap_or(0), traffic.periods.is_some());
+        self.cluster.traffic = Traffic { rates: rates.collect(), periods, follows_current };
     }
 
     fn partitions_below(&self, factor: usize, topics: &[String]) -> Result<Vec<usize>, Failure> {

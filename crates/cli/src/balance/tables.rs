@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, loads};
+use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, hottest, loads};
 use raftsman_cli_support::kafka::{Table, TableStyle};
 use raftsman_cli_support::output::{count, say};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, TRAFFIC_PERIODS};
 
 use super::survey::ClusterSnapshot;
-use crate::units::size;
+use crate::units::{per_second, size};
 
 /// More moves than this are counted, not listed.
 const MAX_ROWS: usize = 20;
@@ -35,6 +35,7 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
         }
         say!("\n{}", summary(survey, plan));
     }
+    explain_traffic(survey, plan);
     let receivers = BTreeSet::from_iter(plan.moves.iter().flat_map(|moved| changes(survey, moved).1));
     for (broker, used) in full(survey).filter(|(broker, _)| !receivers.contains(broker)) {
         let allowed = survey.max_disk_usage;
@@ -47,6 +48,24 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
     }
     if plan.stuck.len() > MAX_ROWS {
         say!("... and {} more", plan.stuck.len() - MAX_ROWS);
+    }
+}
+
+fn explain_traffic(survey: &ClusterSnapshot, plan: &Plan) {
+    let cluster = &survey.cluster;
+    if !survey.traffic.is_empty() && !cluster.traffic.follows_current {
+        return say!("Traffic is not balanced, because a broker has not reported its own.");
+    }
+    let (before, after) = (hottest(cluster, &[]), hottest(cluster, &plan.moves));
+    if let Some((broker, percent)) = before.filter(|_| before != after) {
+        say!("Broker {broker} leads {percent}% more traffic than the average, and is relieved.");
+    }
+    if let Some((broker, percent)) = after {
+        let reason = match cluster.traffic.periods < TRAFFIC_PERIODS {
+            true => "Other leaders would not help, and replicas move only after all brokers have run for 11 minutes",
+            false => "No further move would have helped throughout the last 10 minutes",
+        };
+        say!("Broker {broker} keeps {percent}% more traffic than the average. {reason}.");
     }
 }
 
@@ -78,14 +97,13 @@ fn percent(used: u64, space: Space) -> u64 {
 
 /// How much moves, in one sentence.
 fn summary(survey: &ClusterSnapshot, plan: &Plan) -> String {
-    let moved = plan.moves.iter().filter(|moved| moved.reason != Reason::Leaders);
-    let (mut replicas, mut bytes) = (0, 0);
-    for moved in moved {
+    let (mut replicas, mut bytes, mut leaders) = (0, 0, 0);
+    for moved in &plan.moves {
         let came = changes(survey, moved).1.len();
+        leaders += usize::from(came == 0);
         replicas += came;
         bytes += came as u64 * survey.cluster.partitions[moved.partition].bytes;
     }
-    let leaders = plan.moves.iter().filter(|moved| moved.reason == Reason::Leaders).count();
     match (replicas, leaders) {
         (0, leaders) => format!("In all, {} without data.", count(leaders, "new leader")),
         (replicas, 0) => format!("In all, {} with {}.", count(replicas, "replica"), size(bytes)),
@@ -101,6 +119,7 @@ fn brokers(survey: &ClusterSnapshot, plan: &Plan) -> Table {
     let (before, after) = (loads(&survey.cluster, &[]), loads(&survey.cluster, &plan.moves));
     let has_racks = all.iter().any(|broker| broker.rack.is_some());
     let is_special = all.iter().any(|broker| broker.availability != BrokerAvailability::Present);
+    let has_traffic = !survey.traffic.is_empty();
     let columns = [
         ("BROKER", true),
         ("RACK", has_racks),
@@ -108,6 +127,8 @@ fn brokers(survey: &ClusterSnapshot, plan: &Plan) -> Table {
         ("REPLICAS", true),
         ("LEADERS", true),
         ("DISK", !survey.disks.is_empty()),
+        ("IN", has_traffic),
+        ("OUT", has_traffic),
         ("STATE", is_special),
     ];
     let shown: Vec<(&'static str, usize)> =
@@ -124,12 +145,13 @@ fn brokers(survey: &ClusterSnapshot, plan: &Plan) -> Table {
 
 type Loads = BTreeMap<BrokerId, Load>;
 
-fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Loads, &Loads)) -> [String; 7] {
+fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Loads, &Loads)) -> [String; 9] {
     let [now, then] = [before, after].map(|loads| loads.get(&broker.id).copied().unwrap_or_default());
     let disk = survey.disks.get(&broker.id).map(|space| {
         let percent = |used: u64| format!("{}%", percent(used, *space));
         change(percent(space.used), percent((space.used + then.bytes).saturating_sub(now.bytes)))
     });
+    let traffic = survey.traffic.get(&broker.id);
     let state = match broker.availability {
         BrokerAvailability::Present => "",
         BrokerAvailability::Cordoned => "cordoned",
@@ -144,6 +166,8 @@ fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Lo
         change(now.replicas.to_string(), then.replicas.to_string()),
         change(now.leaders.to_string(), then.leaders.to_string()),
         disk.unwrap_or_else(|| "-".to_owned()),
+        traffic.map_or_else(|| "-".to_owned(), |rates| per_second(rates.written)),
+        traffic.map_or_else(|| "-".to_owned(), |rates| per_second(rates.read)),
         state.to_owned(),
     ]
 }
@@ -159,7 +183,7 @@ fn moves(survey: &ClusterSnapshot, moves: &[Move]) -> Table {
         let (left, came) = changes(survey, moved);
         let partition = &survey.cluster.partitions[moved.partition];
         let (from, to, bytes) = match moved.reason {
-            Reason::Leaders => {
+            _ if came.is_empty() => {
                 let first = |replicas: &[BrokerId]| replicas.first().map(ToString::to_string).unwrap_or_default();
                 (first(&partition.replicas), first(&moved.replicas), "-".to_owned())
             }
@@ -176,6 +200,8 @@ fn why(reason: Reason) -> &'static str {
         Reason::ReplicationFactor => "too few replicas",
         Reason::Drain => "the broker leaves",
         Reason::Racks => "replicas share a rack",
+        Reason::PreferredRack => "no replica in the preferred rack",
+        Reason::Traffic | Reason::LeaderTraffic => "has more traffic than others",
         Reason::Disk => "the disk is too full",
         Reason::Bytes => "holds more bytes than others",
         Reason::Replicas => "holds more replicas than others",
@@ -217,7 +243,11 @@ mod tests {
             bytes: 123_456_789,
             is_pinned: false,
         });
-        let cluster = Cluster { brokers: (100..104).map(broker).collect(), partitions: partitions.collect() };
+        let cluster = Cluster {
+            brokers: (100..104).map(broker).collect(),
+            partitions: partitions.collect(),
+            ..Cluster::default()
+        };
         let partitions = (0..1_800).map(|partition| TopicPartition { topic: "orders".into(), partition }).collect();
         let disks = (100..104).map(|id| (BrokerId(id), Space { used: 900 << 30, total: 1 << 40 })).collect();
         let survey = ClusterSnapshot { cluster, partitions, disks, ..ClusterSnapshot::default() };

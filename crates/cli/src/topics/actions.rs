@@ -1,5 +1,7 @@
 //! `raftsman topics`, except for the actions on deleted topics.
 
+use std::collections::BTreeSet;
+
 use clap::{ArgGroup, Args, Subcommand};
 use raftsman_changes::retention::losses;
 use raftsman_changes::topics::{LogRanges, check_not_recreated, is_internal};
@@ -20,6 +22,7 @@ use super::storage::add_storage;
 use super::trim::{Trim, trim};
 use crate::denial::{Need, explained};
 use crate::position::now_ms;
+use crate::units::per_second;
 use crate::units::setting_with_units;
 
 const SUMMARY: [&str; 5] = ["TOPIC", "PARTITION-COUNT", "REPLICATION-FACTOR", "UNDER-REPLICATED", "OFFLINE"];
@@ -209,7 +212,13 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     let topic = find_topic(client, name).await?;
     let at = |partition| TopicPartition { topic: name.into(), partition };
     let ranges = LogRanges::ask(client, topic.partitions.iter().map(|it| at(it.index)).collect()).await?;
+    let in_sync = BTreeSet::from_iter(topic.partitions.iter().flat_map(|partition| partition.isr.clone()));
+    let traffic = client.traffic(&Vec::from_iter(in_sync), Some(name), 0).await;
+    let sums = traffic.partitions();
     let partitions = topic.partitions.iter().map(|partition| {
+        let rates =
+            traffic.periods.and(partition.leader).map(|_| sums.get(&at(partition.index)).cloned().unwrap_or_default());
+        let (written, read) = rates.map(|rates| (rates.written, rates.read)).unzip();
         json!({
             "partition": partition.index,
             "leader": partition.leader,
@@ -217,6 +226,10 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
             "isr": partition.isr,
             "start_offset": ranges.starts.get(&at(partition.index)),
             "end_offset": ranges.ends.get(&at(partition.index)),
+            "in": written.map(per_second),
+            "out": read.map(per_second),
+            "in_bytes_per_second": written,
+            "out_bytes_per_second": read,
         })
     });
     let mut described = summary(name, &topic);
@@ -236,7 +249,7 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
         shown.map(|it| json!({ "setting": it.name, "value": it.value, "source": it.source.name() })).collect()
     });
     let sections = [
-        ("partitions", &["PARTITION", "LEADER", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET"][..]),
+        ("partitions", &["PARTITION", "LEADER", "REPLICAS", "ISR", "START-OFFSET", "END-OFFSET", "IN", "OUT"][..]),
         ("settings", &["SETTING", "VALUE", "SOURCE"]),
     ];
     format.sections(&described, &[&SUMMARY[..], &["SIZE", "RETENTION"]].concat(), &sections);

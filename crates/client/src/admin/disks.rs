@@ -7,7 +7,7 @@ use super::at;
 use crate::connection::check;
 use crate::{Client, ClientError, Lane};
 
-const DESCRIBE_LOG_DIRS_VERSION: i16 = 5;
+pub(super) const DESCRIBE_LOG_DIRS_VERSION: i16 = 5;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RegisteredBroker {
@@ -54,7 +54,7 @@ impl Client {
     /// # Errors
     /// The broker is not live, does not respond, or rejects the request.
     pub async fn disks(&self, node_id: i32) -> Result<Vec<Disk>, ClientError> {
-        let request = DescribeLogDirsRequest { topics: None };
+        let request = DescribeLogDirsRequest { topics: None, ..Default::default() };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
         let response = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
         check(response.error_code, None, || format!("log directories of broker {node_id}"))?;

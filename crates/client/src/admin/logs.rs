@@ -135,7 +135,7 @@ impl Client {
         node_id: i32,
         topics: Option<Vec<DescribableLogDirTopic>>,
     ) -> Result<Vec<LogDirDescription>, ClientError> {
-        let request = DescribeLogDirsRequest { topics };
+        let request = DescribeLogDirsRequest { topics, ..Default::default() };
         let connection = self.connection(node_id, Lane::Ordinary).await?;
         let response = connection.request(&request, DESCRIBE_LOG_DIRS_VERSION).await?;
         check(response.error_code, None, || format!("log directories of broker {node_id}"))?;

@@ -1,5 +1,6 @@
 //! Node maintenance (a Raftsman extension).
 
+use std::fmt;
 use std::time::Duration;
 
 use raftsman_env::runtime::BoxFuture;
@@ -19,14 +20,30 @@ pub enum MaintenanceAction {
     Stop,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum MaintenanceTarget {
+    Node(i32),
+    /// All brokers with this `broker.rack`.
+    Rack(String),
+}
+
+impl fmt::Display for MaintenanceTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            MaintenanceTarget::Node(id) => write!(f, "node {id}"),
+            MaintenanceTarget::Rack(rack) => write!(f, "rack {rack}"),
+        }
+    }
+}
+
 impl Client {
-    /// Starts, checks or ends the maintenance of a node. Each action may be repeated.
+    /// Starts, checks or ends the maintenance of a node or rack. Each action may be repeated.
     ///
     /// # Errors
     /// The cluster rejected the request, or no controller responded. In the latter case, the change may have been made.
     pub fn alter_maintenance(
         &self,
-        node_id: i32,
+        target: &MaintenanceTarget,
         action: MaintenanceAction,
     ) -> BoxFuture<'_, Result<AlterMaintenanceResponse, ClientError>> {
         let action = match action {
@@ -34,9 +51,13 @@ impl Client {
             MaintenanceAction::Check => "check",
             MaintenanceAction::Stop => "stop",
         };
+        let what = format!("maintenance of {target}");
+        let (node_id, rack) = match target {
+            MaintenanceTarget::Node(id) => (*id, None),
+            MaintenanceTarget::Rack(rack) => (-1, Some(rack.clone().into())),
+        };
         Box::pin(async move {
-            let what = &format!("maintenance of node {node_id}");
-            let request = &AlterMaintenanceRequest { node_id, action: action.into() };
+            let (what, request) = (&what, &AlterMaintenanceRequest { node_id, action: action.into(), rack });
             let ask = move || async move {
                 let connection = self.connection_at_level(5, "maintenance").await?;
                 let response = connection.request_slow(request, 0, TIMEOUT).await?;

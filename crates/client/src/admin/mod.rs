@@ -29,6 +29,7 @@ mod share_groups;
 mod streams_groups;
 mod tokens;
 mod topics;
+mod traffic;
 mod transactions;
 mod users;
 
@@ -55,7 +56,7 @@ pub use features::{FeatureDescription, FeatureUpdate, FeatureUpgrade, FeaturesDe
 pub use group_offsets::CommittedOffset;
 pub use groups::{GroupDescription, GroupListing, GroupMember};
 pub use logs::{LogDirDescription, ReplicaSize};
-pub use maintenance::MaintenanceAction;
+pub use maintenance::{MaintenanceAction, MaintenanceTarget};
 pub use offset_reset::{Adjustment, OffsetPlan, Offsets, PlanError, ResetTo};
 pub use offsets::{ListedOffset, OffsetAt};
 pub use producers::ProducerDescription;
@@ -67,6 +68,7 @@ pub use share_groups::{Jobs, ShareGroupDescription, ShareOffset, SharePosition, 
 pub use streams_groups::{StreamsGroupDescription, StreamsMember, StreamsSubtopology, StreamsTasks};
 pub use tokens::TokenDescription;
 pub use topics::{EligibleLeaders, NewTopic};
+pub use traffic::ClusterTraffic;
 pub use transactions::{AbortedTransaction, TransactionDescription, TransactionFilter, TransactionListing};
 pub use users::{ScramDescription, UserScram};
 

@@ -152,6 +152,11 @@ kinds! {
         remedy: "Set `broker.rack` on the others, and restart them",
         page: "scaling#racks",
     }
+    PREFERRED_RACK = Warning "preferred-rack" "Leaders cannot be in their preferred rack" {
+        line: Advice,
+        remedy: "Correct `leader.preferred.racks`, or add the missing replicas with `raftsman balance --execute`",
+        page: "scaling#prefer-racks-for-leaders",
+    }
     QUORUM_IN_ONE_RACK = Warning "quorum-in-one-rack" "The quorum depends on one rack" {
         line: Advice,
         remedy: "Add a controller in another rack, and remove one from this rack",

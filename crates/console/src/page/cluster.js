@@ -16,7 +16,7 @@ export function cluster(page) {
   let moves = [];
   page.every(10000, async () => {
     const answer = await ask('disks', {}, { signal: page.signal });
-    disks = Object.fromEntries(answer.brokers.map(({ broker, directories }) => [broker, directories]));
+    disks = Object.fromEntries(answer.brokers.map(usage => [usage.broker, usage]));
   });
   page.every(2000, async () => {
     moves = live.cluster?.moving === 0 ? [] : (await ask('moves', {}, { signal: page.signal })).moves;
@@ -66,6 +66,7 @@ function brokerTable(state, disks) {
     const isDown = broker.state === 'down';
     const isUnknown = stateOf(broker) === 'unknown';
     const since = state.events.find(event => event.kind === 'broker-down' && event.broker === broker.id)?.at;
+    const traffic = !isDown && !isUnknown && disks[broker.id]?.traffic;
     const tags = [
       isUnknown && h('span.tag.warn', { title: 'This page has no current information about the broker' }, 'unknown'),
       !isUnknown && broker.id === state.controller && h('span.tag', { title: 'The active controller decides about leaders and topics' }, 'controller'),
@@ -85,12 +86,14 @@ function brokerTable(state, disks) {
       h('td.raft', {}, raft(broker, state)),
       h('td.num', { 'data-label': 'leads' }, number(broker.leaders)),
       h('td.num', { 'data-label': 'replicas' }, number(broker.replicas)),
-      h('td.disk', {}, isDown || isUnknown ? '' : disk(disks[broker.id])));
+      h('td.num', { 'data-label': 'in' }, traffic ? `${bytes(traffic.written)}/s` : '–'),
+      h('td.num', { 'data-label': 'out' }, traffic ? `${bytes(traffic.read)}/s` : '–'),
+      h('td.disk', {}, isDown || isUnknown ? '' : disk(disks[broker.id]?.directories)));
   };
   return h('table.brokers', {},
     h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, h('span.hidden', {}, 'Broker')), h('th', { scope: 'col' }, 'Address'),
       h('th', { scope: 'col' }, 'Partitions'), h('th.num', { scope: 'col' }, 'Leads'), h('th.num', { scope: 'col' }, 'Replicas'),
-      h('th.num', { scope: 'col' }, 'Disk'))),
+      h('th.num', { scope: 'col' }, 'In'), h('th.num', { scope: 'col' }, 'Out'), h('th.num', { scope: 'col' }, 'Disk'))),
     h('tbody', {}, state.brokers.map(row)));
 }
 

@@ -141,15 +141,15 @@ impl<R: Rng> Actor<R> {
                 self.rebalance_at = None;
                 self.rebalance_soon(now);
             }
-            Request::AlterPartition(_) | Request::Balance(_) if has_changed => self.rebalance_soon(now),
+            Request::AlterPartition(_) | Request::Balance(_) | Request::Forwarded(_) if has_changed => {
+                self.rebalance_soon(now)
+            }
             _ => {}
         }
     }
 
     pub(super) fn rebalance_soon(&mut self, now: MonotonicTime) {
-        if self.config.settings.auto_leader_rebalance && self.rebalance_at.is_none() {
-            self.rebalance_at = Some(now + self.config.settings.leader_rebalance_delay);
-        }
+        self.rebalance_at.get_or_insert(now + self.config.settings.leader_rebalance_delay);
     }
 
     fn propose(&mut self, entry: MetadataEntry, parked: Vec<Parked>, effects: &mut Vec<Effect>) {

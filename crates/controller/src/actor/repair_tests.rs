@@ -52,7 +52,7 @@ impl Rig {
     fn figures(&self) -> LoadFigures {
         let at = TopicIdPartition { topic_id: self.bench.log.topic_ids["t"], partition: 0 };
         let disks = (1..=6).map(|id| (BrokerId(id), (Space { used: self.disk_usage, total: 100 }, 0)));
-        LoadFigures { bytes: [(at, 1)].into(), disks: disks.collect() }
+        LoadFigures { bytes: [(at, 1)].into(), disks: disks.collect(), ..LoadFigures::default() }
     }
 
     fn run_without(&mut self, down: &[i32], ms: u64) {

@@ -18,7 +18,7 @@ mod request;
 
 use rand::Rng;
 
-pub use admin::{Forwarded, KafkaRequest, KafkaResponse, NodeSurvey};
+pub use admin::{Forwarded, KafkaRequest, KafkaResponse, NodeSurvey, maintained_nodes};
 pub use brokers::demotion::{awaits_demoted_broker, is_demotion_enabled, why_not_demotable};
 pub use brokers::directories::{AssignDirectories, DirectoryAssignment};
 pub use brokers::generations::stale_directories;

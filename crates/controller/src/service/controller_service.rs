@@ -277,9 +277,9 @@ impl controller_server::Controller for ControllerService {
             && let KafkaRequest::AlterMaintenance(maintenance) = &forwarded.request
             && maintenance.action != "stop"
         {
-            let node = BrokerId(maintenance.node_id);
+            let nodes = decide::maintained_nodes(&self.quorum.node.feed().image(), maintenance);
             let timeout = limit(request.timeout_ms) / 2;
-            let survey = survey_nodes(&self.quorum, || self.broker_positions(), node, timeout).await;
+            let survey = survey_nodes(&self.quorum, || self.broker_positions(), &nodes, timeout).await;
             forwarded.survey = Some(survey.ok_or_else(|| reply::not_active(self.leader_address().as_deref()))?);
         }
         let _admission = self.quorum.election.admit_admin_request().await;

@@ -1,4 +1,4 @@
-//! Asks the brokers how large their replicas are, for the balancer.
+//! Asks the brokers how large and how busy their replicas are, for the balancer.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,7 +13,7 @@ use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
-use raftsman_types::{ErrorCode, TopicIdPartition};
+use raftsman_types::{ErrorCode, Rates, TRAFFIC_PERIODS, TopicIdPartition};
 
 use crate::decide::{LoadFigures, PlanRequest, RepairPhase, RepairReport};
 
@@ -24,7 +24,7 @@ const INCOMPLETE_VALID_FOR: Duration = Duration::from_secs(5);
 /// Longer than the time between two plans.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(25);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The size limit for a DescribeLogDirs response. It is enough for a million replicas.
+/// The size limit for a DescribeLogDirs response. It is enough for 200,000 busy replicas, or a million idle ones.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The first version of DescribeLogDirs that reports total and usable bytes (KIP-827).
 const VERSION: i16 = 4;
@@ -101,7 +101,7 @@ impl LoadSurvey {
             Ok(response) => (broker, response.map_err(|error| error.to_string())),
             Err(_) => (broker, Err("no response".to_owned())),
         });
-        let mut figures = LoadFigures::default();
+        let mut figures = LoadFigures { traffic_periods: TRAFFIC_PERIODS, ..LoadFigures::default() };
         let mut failure = None;
         for (broker, response) in join_all(asked).await {
             let response = match response {
@@ -109,6 +109,7 @@ impl LoadSurvey {
                 Err(cause) => {
                     tracing::warn!(broker = %broker.id, "the balancer does not know the sizes of replicas: {cause}");
                     failure = Some((Instant::now(), format!("broker {}: {cause}", broker.id)));
+                    figures.traffic_periods = 0;
                     continue;
                 }
             };
@@ -128,7 +129,9 @@ impl LoadSurvey {
         let stream = raftsman_net::connect(&listener.host, listener.port, &self.security).await?;
         let mut exchange = Exchange::new(stream, Some("balancer".into()), MAX_RESPONSE_BYTES);
         exchange.negotiate(ExpectedNode { cluster_id: image.cluster_id.as_deref(), node_id: broker.id }).await?;
-        let response = exchange.ask(&DescribeLogDirsRequest { topics: None }, VERSION).await?;
+        let periods = if image.balancer().is_enabled { TRAFFIC_PERIODS as i32 } else { -1 };
+        let response =
+            exchange.ask(&DescribeLogDirsRequest { topics: None, traffic_periods: periods }, VERSION).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(response),
             rejected => Err(invalid(rejected)),
@@ -163,5 +166,11 @@ fn add(
         // Use the largest replica's size, because a replica that is still being copied is smaller than the others.
         let size = figures.bytes.entry(at).or_default();
         *size = bytes.max(*size);
+    }
+    figures.traffic_periods = figures.traffic_periods.min(usize::try_from(response.traffic_periods).unwrap_or(0));
+    for it in &response.traffic {
+        let Some(topic_id) = image.topic_ids.get(it.topic.as_str()).copied() else { continue };
+        let sum = figures.traffic.entry(TopicIdPartition { topic_id, partition: it.partition }).or_default();
+        sum.add(&Rates::from_wire(it.written, it.read, &it.history));
     }
 }

@@ -1,4 +1,4 @@
-//! Finds out which nodes are alive, before the controller decides whether one may be stopped.
+//! Finds out which nodes are alive, before the controller decides whether some may be stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,12 +13,12 @@ use crate::raft::Quorum;
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 const VOTER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Waits until all voters and unfenced brokers other than `node` have responded, or until `timeout`. Returns `None` if
+/// Waits until all voters and unfenced brokers other than `nodes` have responded, or until `timeout`. Returns `None` if
 /// this controller loses its leadership, because the nodes then respond to its successor.
 pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
     quorum: &Quorum,
     broker_positions: impl Fn() -> F,
-    node: BrokerId,
+    nodes: &BTreeSet<BrokerId>,
     timeout: Duration,
 ) -> Option<NodeSurvey> {
     let began = Instant::now();
@@ -26,7 +26,7 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
     let before = quorum.node.state();
     let term = before.leads_in_term?;
     let log_end = before.members.iter().map(|member| member.last_log_index).max()?;
-    let is_voter = before.members.iter().any(|member| member.is_voter && member.node.node_id == node);
+    let is_voter = before.members.iter().any(|member| member.is_voter && nodes.contains(&member.node.node_id));
     let probes = if is_voter { quorum.node.probe_links().await } else { BTreeMap::new() };
     let broken = BTreeSet::from_iter(probes.iter().flat_map(|(from, all)| all.iter().map(|to| (*from, BrokerId(*to)))));
     loop {
@@ -51,9 +51,10 @@ pub(super) async fn survey_nodes<F: Future<Output = Vec<BrokerPosition>>>(
             }
         }
         let image = quorum.node.feed().image();
-        let mut brokers = image.brokers.keys().filter(|id| **id != node && image.is_active(**id));
+        let mut brokers = image.brokers.keys().filter(|id| !nodes.contains(id) && image.is_active(**id));
         let awaits_broker = brokers.any(|id| !survey.responsive_brokers.contains(id));
-        let awaits_voter = is_voter && waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| *id != node);
+        let awaits_voter =
+            is_voter && waited < VOTER_TIMEOUT && survey.missing_voters.iter().any(|id| !nodes.contains(id));
         if waited >= timeout || !(awaits_broker || awaits_voter) {
             return Some(survey);
         }

@@ -12,6 +12,7 @@ mod maintenance;
 mod properties;
 mod quorum;
 mod quotas;
+mod racks;
 mod rejections;
 mod replication_defaults;
 mod support;

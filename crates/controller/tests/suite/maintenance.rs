@@ -11,7 +11,7 @@ use rand::{RngExt, SeedableRng};
 use crate::support::{World, new_topic, registration};
 
 pub fn request(action: &'static str, node_id: i32) -> AlterMaintenanceRequest {
-    AlterMaintenanceRequest { node_id, action: action.into() }
+    AlterMaintenanceRequest { node_id, action: action.into(), rack: None }
 }
 
 /// Three brokers, and the voters 1, 2 and 9, of which 1 is active.

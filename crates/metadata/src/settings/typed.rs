@@ -1,9 +1,9 @@
 use std::sync::Arc;
 
 use raftsman_settings::{Durability, OfGroup, OfTopic, SchemaValidation, Setting, Value, node, topic};
-use raftsman_types::{BrokerId, TopicIdPartition};
+use raftsman_types::{BrokerId, PreferredRacks, TopicIdPartition};
 
-use crate::{BrokerRegistration, ConfigResource, MetadataImage};
+use crate::{BrokerRegistration, ConfigResource, MetadataImage, StaticSettings};
 
 /// Typed getters for dynamic settings. Each returns `None` if there is no dynamic value, without falling back to
 /// server.properties or the default.
@@ -59,6 +59,22 @@ impl MetadataImage {
     pub fn unclean_leader_election(&self, topic: &str, file: bool) -> bool {
         self.topic_or_cluster(topic, topic::UNCLEAN_LEADER_ELECTION_ENABLE, node::UNCLEAN_LEADER_ELECTION_ENABLE)
             .unwrap_or(file)
+    }
+
+    /// The topic's `leader.preferred.racks`. `file` is the controller's server.properties.
+    pub fn preferred_racks(&self, topic: &str, file: &StaticSettings) -> PreferredRacks {
+        self.inherit_preferred_racks(self.topic_setting(topic, topic::LEADER_PREFERRED_RACKS), file)
+    }
+
+    /// Like [`MetadataImage::preferred_racks`], for a topic that has this value of its own.
+    pub fn inherit_preferred_racks(&self, own: Option<PreferredRacks>, file: &StaticSettings) -> PreferredRacks {
+        let default = node::LEADER_PREFERRED_RACKS;
+        own.or_else(|| self.cluster_setting(default)).or_else(|| default.set_in(file)).unwrap_or_default()
+    }
+
+    /// How well a broker's rack suits a leader. Less is better.
+    pub fn rack_rank(&self, preferred: &PreferredRacks, id: BrokerId) -> usize {
+        preferred.rank(self.broker(id).and_then(|broker| broker.rack.as_deref()))
     }
 
     fn topic_or_cluster<T: Value>(&self, topic: &str, own: Setting<T, OfTopic>, inherited: Setting<T>) -> Option<T> {

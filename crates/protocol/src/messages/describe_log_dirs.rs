@@ -10,11 +10,13 @@ use crate::{ApiKey, DecodeError, EncodeError, Message, Reader, Request, Str, Wri
 pub struct DescribeLogDirsRequest {
     /// Versions 0-5, nullable.
     pub topics: Option<Vec<DescribableLogDirTopic>>,
+    /// Versions 2-5, tag 10000, default -1, dropped in others.
+    pub traffic_periods: i32,
 }
 
 impl Default for DescribeLogDirsRequest {
     fn default() -> Self {
-        Self { topics: Some(Vec::new()) }
+        Self { topics: Some(Vec::new()), traffic_periods: -1 }
     }
 }
 
@@ -25,9 +27,19 @@ impl Message for DescribeLogDirsRequest {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
         let flexible = version >= 2;
-        let value = Self { topics: r.nullable_array(flexible, 2, |r| DescribableLogDirTopic::decode(r, version))? };
+        let mut value = Self {
+            topics: r.nullable_array(flexible, 2, |r| DescribableLogDirTopic::decode(r, version))?,
+            traffic_periods: -1,
+        };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 => value.traffic_periods = r.i32()?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -37,7 +49,14 @@ impl Message for DescribeLogDirsRequest {
         let flexible = version >= 2;
         w.nullable_array(self.topics.as_deref(), flexible, |w, value| value.encode(w, version))?;
         if flexible {
-            w.uvarint(0);
+            let has_traffic_periods = self.traffic_periods != -1;
+            w.uvarint(u32::from(has_traffic_periods));
+            if has_traffic_periods {
+                w.tagged_field(10000, |w| {
+                    w.i32(self.traffic_periods);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }
@@ -84,7 +103,7 @@ impl DescribableLogDirTopic {
 }
 
 /// API 35, versions 0-5.
-#[derive(Debug, Clone, PartialEq, Default)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct DescribeLogDirsResponse {
     /// Versions 0-5.
     pub throttle_time_ms: i32,
@@ -92,6 +111,16 @@ pub struct DescribeLogDirsResponse {
     pub error_code: i16,
     /// Versions 0-5.
     pub results: Vec<DescribeLogDirsResult>,
+    /// Versions 2-5, tag 10000, default -1, dropped in others.
+    pub traffic_periods: i32,
+    /// Versions 2-5, tag 10001, dropped in others.
+    pub traffic: Vec<DescribeLogDirsTraffic>,
+}
+
+impl Default for DescribeLogDirsResponse {
+    fn default() -> Self {
+        Self { throttle_time_ms: 0, error_code: 0, results: Vec::new(), traffic_periods: -1, traffic: Vec::new() }
+    }
 }
 
 impl Message for DescribeLogDirsResponse {
@@ -101,13 +130,23 @@ impl Message for DescribeLogDirsResponse {
     fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
         check_decode_version::<Self>(version)?;
         let flexible = version >= 2;
-        let value = Self {
+        let mut value = Self {
             throttle_time_ms: r.i32()?,
             error_code: if version >= 3 { r.i16()? } else { 0 },
             results: r.array(flexible, 4, |r| DescribeLogDirsResult::decode(r, version))?,
+            traffic_periods: -1,
+            traffic: Vec::new(),
         };
         if flexible {
-            r.skip_tagged_fields()?;
+            for _ in 0..r.tagged_field_count()? {
+                let (tag, end) = r.tagged_field()?;
+                match tag {
+                    10000 => value.traffic_periods = r.i32()?,
+                    10001 => value.traffic = r.array(true, 23, |r| DescribeLogDirsTraffic::decode(r, version))?,
+                    _ => r.skip_tagged_field(end)?,
+                }
+                r.end_tagged_field(tag, end)?;
+            }
         }
         Ok(value)
     }
@@ -121,7 +160,18 @@ impl Message for DescribeLogDirsResponse {
         }
         w.array(&self.results, flexible, |w, value| value.encode(w, version))?;
         if flexible {
-            w.uvarint(0);
+            let has_traffic_periods = self.traffic_periods != -1;
+            let has_traffic = !self.traffic.is_empty();
+            w.uvarint(u32::from(has_traffic_periods) + u32::from(has_traffic));
+            if has_traffic_periods {
+                w.tagged_field(10000, |w| {
+                    w.i32(self.traffic_periods);
+                    Ok(())
+                })?;
+            }
+            if has_traffic {
+                w.tagged_field(10001, |w| w.array(&self.traffic, true, |w, value| value.encode(w, version)))?;
+            }
         }
         Ok(())
     }
@@ -284,6 +334,48 @@ impl DescribeLogDirsPartition {
         if flexible {
             w.uvarint(0);
         }
+        Ok(())
+    }
+}
+
+/// Part of `DescribeLogDirsResponse`.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DescribeLogDirsTraffic {
+    /// Versions 2-5.
+    pub topic: Str,
+    /// Versions 2-5.
+    pub partition: i32,
+    /// Versions 2-5.
+    pub written: i64,
+    /// Versions 2-5.
+    pub read: i64,
+    /// Versions 2-5.
+    pub history: Vec<i32>,
+}
+
+impl DescribeLogDirsTraffic {
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        let value = Self {
+            topic: r.string(true)?,
+            partition: r.i32()?,
+            written: r.i64()?,
+            read: r.i64()?,
+            history: r.array(true, 4, Reader::i32)?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(value)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        w.string(&self.topic, true)?;
+        w.i32(self.partition);
+        w.i64(self.written);
+        w.i64(self.read);
+        w.array(&self.history, true, |w, value| {
+            w.i32(*value);
+            Ok(())
+        })?;
+        w.uvarint(0);
         Ok(())
     }
 }

@@ -1,10 +1,11 @@
 //! Replica metrics: computes gauges on demand from the replicas' state, and gives access to the counters.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftsman_log::RetentionHold;
 use raftsman_metadata::PartitionImage;
-use raftsman_types::{Histogram, TopicIdPartition};
+use raftsman_types::{Histogram, Rates, TRAFFIC_PERIODS, TopicIdPartition, TopicPartition, TrafficMeter};
 
 use crate::partition::Partition;
 use crate::{AssignedPartitions, BucketMeasures, LedPartition, ReplicaManager, ReplicaMeasures, ReplicaMetrics};
@@ -36,7 +37,20 @@ impl ReplicaManager {
 
     /// Adds `bytes` that were sent to a consumer to the topic's `bytes_out` counter.
     pub fn count_sent(&self, at: TopicIdPartition, bytes: usize) {
-        self.inner.partitions.with(at, |partition| partition.traffic.bytes_out.add(bytes as u64));
+        self.inner.partitions.with(at, |partition| partition.count_sent(bytes));
+    }
+
+    /// The traffic of these topics, or of all, with at most `periods` past periods. Idle partitions are left out. Also
+    /// returns the number of periods that this broker has observed.
+    pub fn traffic(&self, topics: Option<&BTreeSet<&str>>, periods: usize) -> (Vec<(TopicPartition, Rates)>, usize) {
+        let (core, mut all) = (&self.inner.core, Vec::new());
+        let known = |names: &BTreeSet<&str>| names.iter().filter_map(|name| core.metrics.known_topic(name)).collect();
+        let now = core.clock.wall();
+        for (topic, traffic) in topics.map_or_else(|| core.metrics.topics(), known) {
+            let at = |partition| TopicPartition { topic: Arc::clone(&topic), partition };
+            all.extend(traffic.rates(now, periods).into_iter().map(|(partition, rates)| (at(partition), rates)));
+        }
+        (all, TrafficMeter::complete_periods(core.now().since(core.started_at)).min(TRAFFIC_PERIODS))
     }
 
     /// Calls `visit` with the path and the flush duration histogram of each log directory.

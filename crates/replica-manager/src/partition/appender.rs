@@ -83,7 +83,7 @@ impl Appender {
     /// As for [`ReplicaManager::append`](crate::ReplicaManager::append).
     pub fn append(&self, batch: ValidBatch, acks: Acks, origin: AppendOrigin) -> Result<Appended, AppendError> {
         let appended = self.partition.append(batch.bytes, acks, origin);
-        self.partition.traffic.appended(batch.received_bytes, &appended);
+        self.partition.count_appended(batch.received_bytes, &appended);
         appended
     }
 

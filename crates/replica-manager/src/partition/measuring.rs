@@ -8,6 +8,7 @@ use raftsman_types::Offset;
 use super::{Availability, Partition, Role};
 use crate::disk::MAX_COLD_READS;
 use crate::metrics::ReplicaMeasures;
+use crate::{AppendError, Appended};
 
 /// The committed records that a consumer at some offset has not read yet.
 pub(crate) struct RecordsAhead {
@@ -20,6 +21,25 @@ pub(crate) struct RecordsAhead {
 }
 
 impl Partition {
+    pub(super) fn count_appended(&self, bytes: usize, outcome: &Result<Appended, AppendError>) {
+        self.traffic.appended(bytes, outcome);
+        if outcome.as_ref().is_ok_and(|appended| !appended.duplicate) {
+            self.add_to_meter(bytes, 0);
+        }
+    }
+
+    pub fn count_sent(&self, bytes: usize) {
+        if bytes > 0 {
+            self.traffic.bytes_out.add(bytes as u64);
+            self.add_to_meter(0, bytes);
+        }
+    }
+
+    fn add_to_meter(&self, written: usize, read: usize) {
+        let (meter, now) = (self.meter.get_or_init(|| self.traffic.meter(self.at.partition)), self.core.clock.wall());
+        meter.lock().add(now, written as u64, read as u64);
+    }
+
     /// The replica's state for metrics; `None` if it is not online.
     pub fn measure(self: &Arc<Self>) -> Option<ReplicaMeasures> {
         let state = self.state.lock();

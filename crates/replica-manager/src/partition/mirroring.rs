@@ -139,7 +139,7 @@ impl Partition {
             let leadership = self.writable_epoch(&state, Acks::All)?;
             let appended =
                 self.write(state, Acks::All, leadership, now, |log, _| log.append_copied(bytes.freeze(), now));
-            self.traffic.appended(size, &appended);
+            self.count_appended(size, &appended);
             based_on.end = appended?.last_offset + 1;
             batches = &batches[count..];
         }

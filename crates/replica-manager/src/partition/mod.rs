@@ -41,7 +41,7 @@ pub(crate) mod serving;
 mod snapshots;
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raftsman_env::sync::{Mutex, RwLock};
@@ -49,7 +49,7 @@ use raftsman_log::{FlushTicket, Log, LogError, ProducerWait};
 use raftsman_replication::SubscriptionKey;
 use raftsman_replication::epochs::LogEnd;
 use raftsman_replication::{Durability, Follower, IsrProposal, Leader, LeadershipView, LogPosition};
-use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, WallTime};
+use raftsman_types::{LeaderEpoch, Offset, TopicIdPartition, TrafficMeter, WallTime};
 
 pub use self::appender::{Appender, ValidBatch};
 use self::availability::Availability;
@@ -88,6 +88,7 @@ pub(crate) struct Partition {
     /// The path of a future replica's files; `None` for a current replica.
     future_path: Option<PathBuf>,
     pub traffic: Arc<TopicTraffic>,
+    meter: OnceLock<Arc<Mutex<TrafficMeter>>>,
     core: Arc<Core>,
     settings: RwLock<Arc<TopicSettings>>,
     state: WatchedMutex<ReplicaState, Partition>,
@@ -177,6 +178,7 @@ impl Partition {
         let partition = Arc::new_cyclic(|partition| Partition {
             at,
             traffic: core.metrics.topic(&topic),
+            meter: OnceLock::new(),
             topic,
             directory: ReplicaDirectory::new(directory),
             future_path: (!is_named).then(|| log.directory().to_owned()),

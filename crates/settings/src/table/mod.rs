@@ -11,6 +11,8 @@
 //! versions, and our own. DescribeConfigs returns them only if they are set or requested by name,
 //! so that tools that compare brokers with Kafka's find no unknown settings.
 
+use raftsman_types::PreferredRacks;
+
 use crate::row::Danger::{AnyChange, Becomes, LaterStart, Lower, LowerLimit};
 use crate::row::{
     ConfigKey, ConfigKind, ConfigUpdate, Copied, Guard, Handling, OfGroup, OfNode, OfSubscription, OfTopic, Origin,

@@ -99,6 +99,10 @@ settings! {
     INTERNAL_SEGMENT_BYTES: i32 = "internal.segment.bytes", INT, none, Running, Live WhereSet, Kafka;
         [Copied::IfSet, Restored::IfSet, Guard::Never]
         "Overrides segment.bytes; for tests."
+    LEADER_PREFERRED_RACKS: PreferredRacks = "leader.preferred.racks", LIST, "", Running, Live WhereSet, Raftsman,
+        &[same(node::LEADER_PREFERRED_RACKS)];
+        [Copied::Never, Restored::Never, Guard::Never]
+        "Racks whose replicas lead while they are healthy, the best first. + joins equal racks, as in a+b,c."
     LEADER_REPLICATION_THROTTLED_REPLICAS: ThrottledReplicas = "leader.replication.throttled.replicas",
         THROTTLED_REPLICAS, "", Running, Live, Kafka;
         [Copied::Never, Restored::Never, Guard::Never]

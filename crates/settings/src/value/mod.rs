@@ -8,6 +8,7 @@ mod words;
 use std::str::FromStr;
 
 pub use cordoned::CordonedLogDirs;
+use raftsman_types::PreferredRacks;
 pub use share_begin::ShareBegin;
 pub use throttle::ThrottledReplicas;
 pub use words::{CleanupPolicy, Durability, TimestampType};
@@ -82,5 +83,13 @@ impl Value for List {
 
     fn from_text(text: &str) -> Option<List> {
         Some(elements(text).map(str::to_owned).collect())
+    }
+}
+
+impl Value for PreferredRacks {
+    const SHAPE: Shape = Shape::List;
+
+    fn from_text(text: &str) -> Option<PreferredRacks> {
+        Some(PreferredRacks::parse(text))
     }
 }

@@ -1,15 +1,15 @@
 //! DescribeLogDirs (key 35): the contents of this broker's log directories, and the space on their
 //! disks (KIP-113, KIP-827).
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use raftsman_metadata::MetadataImage;
 use raftsman_protocol::Str;
 use raftsman_protocol::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
-    DescribeLogDirsResult, DescribeLogDirsTopic,
+    DescribeLogDirsResult, DescribeLogDirsTopic, DescribeLogDirsTraffic,
 };
-use raftsman_types::{ErrorCode, TopicIdPartition};
+use raftsman_types::{ErrorCode, Rates, TopicIdPartition, TopicPartition};
 
 use crate::api::authorize::rejectable;
 use crate::api::{CloseReason, Context};
@@ -33,7 +33,24 @@ pub async fn handle(
         None => ctx.state.replicas.describe_directories(),
     };
     let results = directories.iter().map(|directory| describe(directory, lags.as_ref())).collect();
-    Ok(DescribeLogDirsResponse { results, ..Default::default() })
+    let mut response = DescribeLogDirsResponse { results, ..Default::default() };
+    if let Ok(periods) = usize::try_from(request.traffic_periods) {
+        let topics = BTreeSet::from_iter(request.topics.iter().flatten().map(|asked| &*asked.topic));
+        let (traffic, observed) = ctx.state.replicas.traffic(Some(&topics).filter(|it| !it.is_empty()), periods);
+        response.traffic = traffic.iter().map(describe_traffic).collect();
+        response.traffic_periods = i32::try_from(observed).unwrap_or(i32::MAX);
+    }
+    Ok(response)
+}
+
+fn describe_traffic((at, rates): &(TopicPartition, Rates)) -> DescribeLogDirsTraffic {
+    DescribeLogDirsTraffic {
+        topic: Str::copy_from(&at.topic),
+        partition: at.partition,
+        written: bytes(rates.written),
+        read: bytes(rates.read),
+        history: rates.history.iter().map(|rate| i32::try_from(*rate).unwrap_or(i32::MAX)).collect(),
+    }
 }
 
 /// Resolves the requested partitions to topic ids, and skips unknown topics.

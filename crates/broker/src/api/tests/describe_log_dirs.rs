@@ -14,7 +14,8 @@ async fn describe(sole: &SoleBroker, topics: Option<&[(&str, i32)]>, version: i1
         };
         asked.iter().map(one).collect()
     });
-    let mut response = sole.broker.ask(&DescribeLogDirsRequest { topics }, version).await.unwrap();
+    let mut response =
+        sole.broker.ask(&DescribeLogDirsRequest { topics, ..Default::default() }, version).await.unwrap();
     assert_eq!((response.error_code, response.results.len()), (0, 1));
     response.results.remove(0)
 }

@@ -53,7 +53,7 @@ use rand::Rng;
 
 use self::call::Call;
 pub(super) use self::delegation_tokens::remove_expired_tokens;
-pub use self::maintenance::NodeSurvey;
+pub use self::maintenance::{NodeSurvey, maintained_nodes};
 use crate::decide::context::{BrokerReference, Decision, DecisionContext, RequestError, check_sender};
 
 /// An admin request for the active controller, with the identity of the client that sent it.

@@ -35,7 +35,9 @@ pub(super) fn plan(
     let configs = check_configs(context, image, topic)?;
     let limits = Limits::new(context, image);
     let replicas = if topic.assignments.is_empty() {
-        place(context, Placement::new(image).within(&limits), topic, *partitions_left, rng)?
+        let racks =
+            image.inherit_preferred_racks(topic::LEADER_PREFERRED_RACKS.set_in(&configs), &context.settings.file);
+        place(context, Placement::new(image).within(&limits).preferring(&racks), topic, *partitions_left, rng)?
     } else {
         manual_assignment(image, topic, *partitions_left)?
     };

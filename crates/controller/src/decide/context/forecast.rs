@@ -1,27 +1,35 @@
 //! Foresees the usage of the coordinators' budgets after a broker has stopped.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, PartitionImage, ShardBytes};
-use raftsman_types::BrokerId;
+use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, ShardBytes, StaticSettings};
+use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::Standing;
+
+/// The metadata, and the controller's server.properties.
+type View<'a> = (&'a MetadataImage, &'a StaticSettings);
 
 /// The last report of each broker.
 #[derive(Debug, Clone, Default)]
 pub struct MemoryReports(pub BTreeMap<BrokerId, Arc<CoordinatorMemory>>);
 
 impl MemoryReports {
-    /// The budgets of `broker` that would grow if `stopped` stopped.
-    pub fn after_stop(&self, image: &MetadataImage, stopped: BrokerId, broker: BrokerId) -> Vec<BudgetForecast> {
-        let (Some(lost), Some(own)) = (self.0.get(&stopped), self.0.get(&broker)) else { return Vec::new() };
+    /// The budgets of `broker` that would grow if the brokers in `all_stopped` stopped. A forecast names the first.
+    pub fn after_stop(
+        &self,
+        view: View<'_>,
+        all_stopped: &BTreeSet<BrokerId>,
+        broker: BrokerId,
+    ) -> Vec<BudgetForecast> {
+        let (Some(&stopped), Some(own)) = (all_stopped.first(), self.0.get(&broker)) else { return Vec::new() };
         let mut added = ShardBytes::default();
-        for (at, bytes) in &lost.shards {
-            // The report may precede a leader change.
-            let partition = image.partition(*at).filter(|partition| partition.leader == Some(stopped));
-            if partition.and_then(|partition| successor(image, partition)) == Some(broker) {
-                added.iter_mut().zip(bytes).for_each(|(sum, bytes)| *sum = sum.saturating_add(*bytes));
+        for (id, lost) in all_stopped.iter().filter_map(|id| Some((*id, self.0.get(id)?))) {
+            for (at, bytes) in &lost.shards {
+                if successor(view, *at, id, all_stopped) == Some(broker) {
+                    added.iter_mut().zip(bytes).for_each(|(sum, bytes)| *sum = sum.saturating_add(*bytes));
+                }
             }
         }
         let total = added.into_iter().fold(0, u64::saturating_add);
@@ -34,10 +42,10 @@ impl MemoryReports {
     }
 
     /// For each budget of `broker`, the failure of another broker that would fill it most.
-    pub fn worst_cases(&self, image: &MetadataImage, broker: BrokerId) -> Vec<BudgetForecast> {
+    pub fn worst_cases(&self, view: View<'_>, broker: BrokerId) -> Vec<BudgetForecast> {
         let share = |forecast: &BudgetForecast| forecast.used as f64 / forecast.limit.max(1) as f64;
         let mut worst = BTreeMap::new();
-        for forecast in self.0.keys().flat_map(|stopped| self.after_stop(image, *stopped, broker)) {
+        for forecast in self.0.keys().flat_map(|stopped| self.after_stop(view, &[*stopped].into(), broker)) {
             let known = worst.entry(forecast.budget).or_insert(forecast);
             if share(&forecast) > share(known) {
                 *known = forecast;
@@ -48,9 +56,17 @@ impl MemoryReports {
 }
 
 /// The replica that an election would choose, unless a full disk or a broken link speaks against it.
-fn successor(image: &MetadataImage, partition: &PartitionImage) -> Option<BrokerId> {
-    let others = partition.replicas.iter().copied().filter(|id| Some(*id) != partition.leader);
+fn successor(
+    (image, file): View<'_>,
+    at: TopicIdPartition,
+    leader: BrokerId,
+    stopped: &BTreeSet<BrokerId>,
+) -> Option<BrokerId> {
+    // The report may precede a leader change.
+    let partition = image.partition(at).filter(|partition| partition.leader == Some(leader))?;
+    let preferred = image.preferred_racks(&image.topic(at.topic_id)?.name, file);
+    let others = partition.replicas.iter().copied().filter(|id| !stopped.contains(id));
     others
         .filter(|id| partition.isr.contains(id) && image.is_active(*id))
-        .min_by_key(|id| Standing::recorded(image, *id))
+        .min_by_key(|id| (Standing::recorded(image, *id), image.rack_rank(&preferred, *id)))
 }

@@ -18,6 +18,8 @@ pub(in crate::decide) struct Standing {
     is_in_maintenance: bool,
     /// Set if the broker has just recovered. Clients find the one that registered first soonest.
     registration: Option<BrokerEpoch>,
+    /// By `leader.preferred.racks`.
+    rack_rank: usize,
     leaderships: usize,
 }
 
@@ -74,10 +76,12 @@ impl Standing {
         id: BrokerId,
     ) -> Standing {
         let has_just_recovered = (context.has_just_recovered)(id);
+        let preferred = draft.image().preferred_racks(&partition.0.name, &context.settings.file);
         Standing {
             is_stopping: (context.is_stopping)(id),
             has_just_recovered,
             registration: draft.image().broker_epoch(id).filter(|_| has_just_recovered),
+            rack_rank: draft.image().rack_rank(&preferred, id),
             leaderships: draft.leaderships(id),
             ..Standing::reported(draft.image(), context.reports.fitness(), partition, id)
         }
@@ -161,6 +165,7 @@ mod tests {
                 is_demoted: bit(6) == 1,
                 is_in_maintenance: bit(7) == 1,
                 registration: (bit(5) == 1).then_some(BrokerEpoch(bit(8) as i64)),
+                rack_rank: bit(9),
                 leaderships: bit(9),
             }
         })
@@ -192,6 +197,7 @@ mod tests {
             Standing { has_just_recovered: true, registration: Some(BrokerEpoch(2)), ..good },
             Standing { is_demoted: true, ..good },
             Standing { is_in_maintenance: true, ..good },
+            Standing { rack_rank: 1, ..good },
             Standing { leaderships: 1000, ..good },
             good,
         ];

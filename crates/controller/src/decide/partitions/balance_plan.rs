@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_balancer::{
-    Broker, BrokerAvailability, Cluster, Move, Partition, Space, Stuck, plan_relief, plan_repair, plan_step,
+    Broker, BrokerAvailability, Cluster, Move, Partition, Space, Stuck, Traffic, plan_relief, plan_repair, plan_step,
 };
-use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage};
-use raftsman_types::{BrokerId, TopicIdPartition, TopicPartition};
+use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage, StaticSettings};
+use raftsman_types::{BrokerId, PreferredRacks, Rates, TopicIdPartition, TopicPartition};
 
 use super::balance::{MoveKind, ProposedMove, is_fully_replicated, moves_under_way, moving_state};
 use super::lost_brokers::{Absences, Obstacle, RepairReport};
@@ -59,6 +59,10 @@ pub struct LoadFigures {
     pub bytes: BTreeMap<TopicIdPartition, u64>,
     /// Each broker's disk usage, and the total size of its replicas in bytes.
     pub disks: BTreeMap<BrokerId, (Space, u64)>,
+    /// The partitions that are not idle.
+    pub traffic: BTreeMap<TopicIdPartition, Rates>,
+    /// The number of past periods that all brokers have observed.
+    pub traffic_periods: usize,
 }
 
 impl LoadFigures {
@@ -79,6 +83,8 @@ pub struct PlanRequest {
     pub absences: Absences,
     /// In percent.
     pub max_disk_usage: u64,
+    /// The controller's server.properties.
+    pub file: StaticSettings,
 }
 
 impl PlanRequest {
@@ -148,18 +154,20 @@ fn cancellations<'a>(
 struct Planner<'a> {
     image: &'a MetadataImage,
     figures: &'a LoadFigures,
+    preferred_racks: BTreeMap<usize, PreferredRacks>,
     /// Each with the number of its topic.
     partitions: Vec<(usize, TopicIdPartition, &'a Arc<PartitionImage>)>,
 }
 
 impl<'a> Planner<'a> {
-    fn new(PlanRequest { image, .. }: &'a PlanRequest, figures: &'a LoadFigures) -> Planner<'a> {
+    fn new(PlanRequest { image, file, .. }: &'a PlanRequest, figures: &'a LoadFigures) -> Planner<'a> {
         let mut partitions = Vec::new();
         for (number, topic) in image.topics.values().enumerate() {
             let at = |partition: &i32| TopicIdPartition { topic_id: topic.id, partition: *partition };
             partitions.extend(topic.partitions.iter().map(|(partition, state)| (number, at(partition), state)));
         }
-        Planner { image, figures, partitions }
+        let preferred_racks = image.topics.values().map(|topic| image.preferred_racks(&topic.name, file)).enumerate();
+        Planner { image, figures, preferred_racks: preferred_racks.collect(), partitions }
     }
 
     fn cluster(&self, max_disk_usage: u64) -> Cluster {
@@ -171,7 +179,20 @@ impl<'a> Planner<'a> {
             is_pinned: state.is_moving() || state.leader.is_none(),
         });
         let brokers = self.image.brokers.values().map(|registration| self.broker(registration, max_disk_usage));
-        Cluster { brokers: brokers.collect(), partitions: partitions.collect() }
+        let preferred_racks = self.preferred_racks.clone();
+        Cluster {
+            brokers: brokers.collect(),
+            partitions: partitions.collect(),
+            preferred_racks,
+            traffic: self.traffic(),
+        }
+    }
+
+    /// Nobody watches the balancer, so even its leaders follow only traffic that lasts.
+    fn traffic(&self) -> Traffic {
+        let rates = self.partitions.iter().map(|(_, at, _)| self.figures.traffic.get(at).cloned()).enumerate();
+        let rates = rates.filter_map(|(index, rates)| Some((index, rates?))).collect();
+        Traffic { rates, periods: self.figures.traffic_periods, follows_current: false }
     }
 
     fn broker(&self, registration: &BrokerRegistration, max_disk_usage: u64) -> Broker {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use raftsman_metadata::{BrokerState, MetadataImage};
-use raftsman_types::BrokerId;
+use raftsman_types::{BrokerId, PreferredRacks};
 use rand::Rng;
 
 use super::limits::Limits;
@@ -22,6 +22,8 @@ struct Candidate {
     active: bool,
     /// Unlike `active`, this includes a broker in maintenance.
     is_running: bool,
+    /// By `leader.preferred.racks`.
+    rack_rank: usize,
     leaders: u32,
     replicas: u32,
     /// How many more replicas the broker gets before others are preferred.
@@ -44,6 +46,7 @@ impl Placement {
                 rack: broker.rack.clone(),
                 active: broker.state == BrokerState::Unfenced && !image.is_in_maintenance(broker.id),
                 is_running: broker.state == BrokerState::Unfenced,
+                rack_rank: 0,
                 leaders: 0,
                 replicas: 0,
                 spare: u64::MAX,
@@ -56,6 +59,12 @@ impl Placement {
     /// Avoids brokers that are close to their partition budgets, as far as the spread over racks allows.
     pub fn within(mut self, limits: &Limits<'_>) -> Placement {
         self.candidates.iter_mut().for_each(|candidate| candidate.spare = limits.spare_replicas(candidate.id));
+        self
+    }
+
+    /// Takes the leaders from the best rack that has an active broker.
+    pub fn preferring(mut self, racks: &PreferredRacks) -> Placement {
+        self.candidates.iter_mut().for_each(|candidate| candidate.rack_rank = racks.rank(candidate.rack.as_deref()));
         self
     }
 
@@ -99,7 +108,7 @@ impl Placement {
             let free = self.candidates.iter_mut().filter(|c| !replicas.contains(&c.id) && (c.active || !is_leader));
             let best = free.min_by_key(|c| {
                 let in_rack = racks.get(&c.rack).copied().unwrap_or(0);
-                let leaders = if is_leader { c.leaders } else { 0 };
+                let as_leader = is_leader.then_some((c.rack_rank, c.leaders));
                 // If two brokers have equally many replicas, prefer the one that leads more partitions. The other one
                 // will soon be chosen as a leader, which gives it another replica anyway.
                 (
@@ -107,7 +116,7 @@ impl Placement {
                     in_rack,
                     !c.active,
                     c.spare == 0,
-                    leaders,
+                    as_leader,
                     c.replicas,
                     Reverse(c.leaders),
                     c.tiebreaker,

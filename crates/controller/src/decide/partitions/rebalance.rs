@@ -1,11 +1,15 @@
 //! Moves partition leadership back to the preferred replicas (`auto.leader.rebalance.enable`).
+//!
+//! Kafka's tools take a partition's first replica for its preferred leader. So `leader.preferred.racks` sorts the
+//! replicas, instead of changing what preferred means.
 
 use std::collections::BTreeSet;
 
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use raftsman_types::BrokerId;
 
-use super::election::{Election, Target, partitions_where};
+use super::election::{Election, Target, change_between, partitions_where};
+use super::reassignment::start_reassignment;
 use crate::decide::context::{Decision, DecisionContext, Draft, Fitness, Handicap, Motive, Standing};
 
 /// The maximum number of partitions that change leader in one step of a leader rebalance, controlled shutdown or
@@ -39,13 +43,46 @@ pub fn why_not_rebalanced(image: &MetadataImage, fitness: &Fitness) -> BTreeSet<
 }
 
 pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()> {
+    let mut draft = Draft::new(context.image);
+    sort_by_rack(context, &mut draft);
+    if context.settings.auto_leader_rebalance {
+        elect_preferred(context, &mut draft);
+    }
+    draft.finish(())
+}
+
+fn sort_by_rack(context: &DecisionContext<'_>, draft: &mut Draft) {
     let image = context.image;
-    let mut draft = Draft::new(image);
+    let preferences = image.topics.values().map(|it| (it, image.preferred_racks(&it.name, &context.settings.file)));
+    let mut sorted = 0;
+    for (topic, racks) in preferences.filter(|(_, racks)| !racks.is_empty()) {
+        for (index, before) in topic.partitions.iter().filter(|(_, partition)| !partition.is_moving()) {
+            let mut replicas = before.replicas.clone();
+            replicas.sort_by_key(|id| image.rack_rank(&racks, *id));
+            if replicas == before.replicas {
+                continue;
+            }
+            if let Some(change) =
+                change_between(topic, *index, before, &start_reassignment(image, topic, before, &replicas))
+            {
+                draft.push(MetadataRecord::ChangePartition(change));
+                draft.may_split();
+                sorted += 1;
+            }
+            if sorted == MAX_LEADER_MOVES_PER_STEP {
+                return;
+            }
+        }
+    }
+}
+
+fn elect_preferred(context: &DecisionContext<'_>, draft: &mut Draft) {
+    let image = &draft.image().clone();
     let mut moved = 0;
     for (topic, index) in partitions_where(image, |p| displaced_replica(image, p).is_some_and(|id| p.isr.contains(&id)))
     {
         let Some(before) = topic.partition(index) else { continue };
-        let election = Election { context, draft: &draft, acceptable: &|id| image.is_active(id) };
+        let election = Election { context, draft, acceptable: &|id| image.is_active(id) };
         let leader = election.successor((&topic, before), before.preferred_replica(), Motive::Rebalance);
         let wanted = Target { isr: before.isr.clone(), leader, ..Target::default() };
         if let Some(change) = leader.and_then(|_| election.change_for(&topic, index, before, &wanted)) {
@@ -57,5 +94,4 @@ pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()
             break;
         }
     }
-    draft.finish(())
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientOptions, NewTopic};
 use raftsman_env::task::JoinHandle;
 use raftsman_env::time::sleep;
-use raftsman_metadata::MetadataImage;
+use raftsman_metadata::{MetadataImage, StaticSettings};
 use raftsman_sim_env::{Process, choose, millis, uptime};
 
 pub use self::disk::Mount;
@@ -47,6 +47,11 @@ impl Layout {
     }
 }
 
+/// A broker's rack in [`Layout::ThreeRacks`].
+pub fn rack_of(id: NodeId) -> String {
+    (id % 3).to_string()
+}
+
 pub struct Cluster {
     pub nodes: BTreeMap<NodeId, Node>,
     /// Settings that [`Cluster::create_topic`] gives each topic, unless the topic has its own value.
@@ -69,7 +74,7 @@ impl Cluster {
         let node = |id| {
             let (is_broker, is_controller) = (brokers.contains(&id), controllers.contains(&id));
             let mut all = identity(id, is_broker, is_controller, voters.join(","));
-            all.extend(matches!(layout, Layout::ThreeRacks).then(|| ("broker.rack".to_owned(), (id % 3).to_string())));
+            all.extend(matches!(layout, Layout::ThreeRacks).then(|| ("broker.rack".to_owned(), rack_of(id))));
             all.extend(settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
             (id, Node::new(id, is_broker, is_controller, all))
         };
@@ -159,6 +164,33 @@ impl Cluster {
             assert!(uptime() - started < RECOVERY_LIMIT, "the metadata of node {} lags", node.id);
             sleep(Duration::from_millis(5)).await;
         }
+    }
+
+    /// Waits until every leader is in the best rack that has one of its replicas, and checks that the leaders then stay.
+    pub async fn expect_preferred_leaders(&self) {
+        let is_settled = |image: &MetadataImage| {
+            image.topics.values().all(|topic| {
+                let racks = image.preferred_racks(&topic.name, &StaticSettings::new());
+                topic.partitions.values().all(|it| {
+                    let is_sorted = it.replicas.is_sorted_by_key(|id| image.rack_rank(&racks, *id));
+                    is_sorted && !it.is_moving() && it.leader == it.preferred_replica()
+                })
+            })
+        };
+        // A demotion may outlast its fault by minutes.
+        let started = uptime();
+        while !self.image().demotions.is_empty() {
+            assert!(uptime() - started < 20 * RECOVERY_LIMIT, "a demotion does not end");
+            sleep(Duration::from_secs(1)).await;
+        }
+        self.await_metadata(is_settled).await;
+        let epochs = || {
+            let image = self.image();
+            Vec::from_iter(image.topics.values().flat_map(|topic| topic.partitions.values().map(|it| it.leader_epoch)))
+        };
+        let before = epochs();
+        sleep(Duration::from_secs(12)).await;
+        assert_eq!(before, epochs(), "leaders keep changing");
     }
 
     /// Starts the nodes that are down, in a random order.

@@ -1,15 +1,18 @@
-//! The balancer rebuilds the replicas of lost brokers. `cluster::invariants` checks that no move gives up a rack.
+//! The balancer rebuilds the replicas of lost brokers, and racks are lost and maintained.
+//! `cluster::invariants` checks that no move gives up a rack.
 
 use std::time::Duration;
 
+use raftsman_client::{MaintenanceAction, MaintenanceTarget, ResourceKind};
+use raftsman_env::task::spawn_local;
 use raftsman_env::time::sleep;
 use raftsman_metadata::{MetadataImage, PartitionImage};
-use raftsman_sim_env::{choose, for_each_seed, one_in};
+use raftsman_sim_env::{choose, for_each_seed, millis, one_in, uptime};
 use raftsman_types::BrokerId;
 
-use crate::cluster::{Cluster, Layout, NodeId};
+use crate::cluster::{Cluster, Layout, NodeId, RECOVERY_LIMIT, rack_of};
 use crate::faults::Fault;
-use crate::workloads::{Progress, Records};
+use crate::workloads::{Operator, PREFERRED_RACKS, Progress, Records};
 
 const TIMEOUT: Duration = Duration::from_secs(6);
 /// A host without power closes no connection, so a waiting consumer notices nothing before this.
@@ -70,6 +73,37 @@ fn a_lost_rack_moves_nothing() {
         assert!(!any_partition(&cluster.image(), is_outside) && cluster.image().balancer().repairs.is_empty());
         cluster.nodes.extend(machines);
         cluster.expect_recovery().await;
+        records.finish(&cluster).await;
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn three_steps_of_maintenance_restart_the_cluster_and_leaders_return_to_their_rack() {
+    for_each_seed(0..1, || async {
+        let (mut cluster, progress, records) = start().await;
+        let preference = Some(choose(&["0", "1,2", "2+0"]));
+        Operator::new(&cluster)
+            .await
+            .configure(ResourceKind::Topic, "orders", &[PREFERRED_RACKS], preference)
+            .await
+            .unwrap();
+        let watching = spawn_local(async move { progress.expect_for(Duration::MAX / 2, Duration::from_secs(3)).await });
+        for rack in [[1, 4], [2, 5], [3, 6]] {
+            let (admin, target, started) = (cluster.admin(), MaintenanceTarget::Rack(rack_of(rack[0])), uptime());
+            while let outcome = admin.alter_maintenance(&target, MaintenanceAction::Start).await
+                && !outcome.as_ref().is_ok_and(|response| response.pending.is_none())
+            {
+                assert!(uptime() - started < RECOVERY_LIMIT, "{outcome:?}");
+                sleep(millis(100..300)).await;
+            }
+            rack.into_iter().for_each(|id| cluster.inject(choose(&[Fault::Terminate, Fault::Kill]), id));
+            sleep(millis(0..10_000)).await;
+            cluster.expect_recovery().await;
+            admin.alter_maintenance(&target, MaintenanceAction::Stop).await.unwrap();
+        }
+        cluster.expect_preferred_leaders().await;
+        watching.abort();
         records.finish(&cluster).await;
     });
 }

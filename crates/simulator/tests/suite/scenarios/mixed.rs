@@ -13,11 +13,11 @@ use raftsman_sim_env::{assert_replays, choose, for_each_seed, millis, one_in};
 use super::coordinators::{SHORT_SESSIONS, SMALL_INTERNAL_TOPICS};
 use crate::accidents::Accident;
 use crate::cluster::object_store::{Availability, ObjectStore};
-use crate::cluster::{Cluster, Layout, NodeId, RECOVERY_LIMIT};
+use crate::cluster::{Cluster, Layout, NodeId, RECOVERY_LIMIT, rack_of};
 use crate::faults::Fault;
 use crate::workloads::{
-    ChangingTopic, Group, Operation, Operator, Progress, Queue, Records, RemoteLogs, StoredLog, Topic, TopicChange,
-    Transactions,
+    ChangingTopic, Group, Operation, Operator, PREFERRED_RACKS, Progress, Queue, Records, RemoteLogs, StoredLog, Topic,
+    TopicChange, Transactions,
 };
 
 const TIERED_TOPIC: &str = "events";
@@ -53,6 +53,8 @@ enum Feature {
     NewBroker,
     /// A topic is expanded, recreated or undeleted under its groups.
     TopicChanges,
+    /// Three racks, which fail and enter maintenance as a whole, and are preferred for leaders.
+    Racks,
 }
 
 #[derive(Debug)]
@@ -90,10 +92,13 @@ impl Plan {
             TopicChanges,
         ];
         let mut features = some_of(&all, 3);
+        features.extend(one_in(4).then_some(Feature::Racks));
         let accidents = if one_in(5) { Vec::new() } else { Accident::ALL.to_vec() };
         features.retain(|feature| *feature != Written || !accidents.is_empty());
         let all = [Operation::Reassign, Operation::Throttle, Operation::ElectPreferredLeaders, Operation::Maintenance];
         let mut operations = some_of(&all, 2);
+        operations.extend(one_in(3).then_some(Operation::Balance));
+        operations.extend(features.contains(&Feature::Racks).then_some(Operation::PreferRacks));
         operations.extend(features.contains(&NewBroker).then_some(Operation::Reassign));
         operations.extend(features.contains(&SecondDisks).then_some(Operation::MoveBetweenDirectories));
         operations.extend((features.contains(&Written) && one_in(2)).then_some(Operation::ChangeDurability));
@@ -116,7 +121,8 @@ impl Plan {
         drawn.extend(min_insync_replicas.map(|value| ("min.insync.replicas", value)));
         let tiering = if self.has(Feature::Tiering) { &TIERING[..] } else { &[] };
         let settings = [&NODE[..], &SMALL_INTERNAL_TOPICS, &SHORT_SESSIONS, &drawn, tiering].concat();
-        let mut cluster = Cluster::start(Layout::random(), &settings).await;
+        let layout = if self.has(Feature::Racks) { Layout::ThreeRacks } else { Layout::random() };
+        let mut cluster = Cluster::start(layout, &settings).await;
         let segment_ms = choose(&["1000", "5000"]);
         cluster.topic_settings = vec![("cleanup.policy", "delete"), ("retention.ms", "-1"), ("segment.ms", segment_ms)];
         // Small segments get recovery snapshots.
@@ -179,6 +185,11 @@ impl Plan {
             }
             let (fault, id) = (choose(&self.faults), choose(&cluster.ids()));
             cluster.inject(fault, if fault != Fault::PowerCut || may_lose_power(id) { id } else { victim });
+            if self.has(Feature::Racks) && fault != Fault::PowerCut && one_in(2) {
+                let neighbors =
+                    cluster.ids().into_iter().filter(|other| *other != id && rack_of(*other) == rack_of(id));
+                neighbors.for_each(|other| cluster.inject(fault, other));
+            }
             sleep(millis(0..choose(&[50, 1000, 4000]))).await;
         }
         if one_in(6) {
@@ -306,6 +317,10 @@ async fn mixed(incidents: usize) {
         }
         plan.run_incident(&mut cluster).await;
         applications.expect_progress().await;
+    }
+    if plan.has(Feature::Racks) {
+        cluster.expect_preferred_leaders().await;
+        Operator::new(&cluster).await.configure(ResourceKind::Broker, "", &[PREFERRED_RACKS], None).await.unwrap();
     }
     applications.finish(&cluster).await;
 }

@@ -20,7 +20,7 @@ use raftsman_client::{Client, ClientOptions};
 pub use self::changing_topic::{ChangingTopic, TopicChange};
 pub use self::emulated::{EmulatedClient, Library, LibraryConnection, Role};
 pub use self::group::Group;
-pub use self::operator::{Operation, Operator};
+pub use self::operator::{Operation, Operator, PREFERRED_RACKS};
 pub use self::progress::Progress;
 pub use self::queue::Queue;
 pub use self::records::Records;

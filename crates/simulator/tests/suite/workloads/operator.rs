@@ -2,13 +2,18 @@
 
 use std::fmt::Debug;
 
-use raftsman_client::{Client, ConfigChange, ConfigResource, ElectionType, MaintenanceAction, ResourceKind};
+use raftsman_client::{
+    Client, ConfigChange, ConfigResource, ElectionType, MaintenanceAction, MaintenanceTarget, ResourceKind,
+};
 use raftsman_env::random::random_range;
 use raftsman_env::time::sleep;
 use raftsman_sim_env::{choose, millis, one_in, uptime};
 use raftsman_types::TopicPartition;
 
-use crate::cluster::{Cluster, LOG_DIRECTORY, NodeId, RECOVERY_LIMIT};
+use crate::cluster::{Cluster, LOG_DIRECTORY, NodeId, RECOVERY_LIMIT, rack_of};
+
+pub const PREFERRED_RACKS: &str = "leader.preferred.racks";
+const BALANCER: &str = "balancer.enable";
 
 const THROTTLES: [&str; 3] = [
     "leader.replication.throttled.rate",
@@ -18,7 +23,7 @@ const THROTTLES: [&str; 3] = [
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operation {
-    /// Moves partitions to any three brokers, and sometimes cancels that.
+    /// Moves partitions to any three brokers in different racks, and sometimes cancels that.
     Reassign,
     /// Limits the rate of replication, and of moves between log directories.
     Throttle,
@@ -26,12 +31,18 @@ pub enum Operation {
     ElectPreferredLeaders,
     Maintenance,
     ChangeDurability,
+    /// Enables or disables the balancer.
+    Balance,
+    /// Changes the cluster's `leader.preferred.racks`.
+    PreferRacks,
 }
 
 #[derive(Clone)]
 pub struct Operator {
     admin: Client,
     brokers: Vec<NodeId>,
+    /// Whether the cluster has [`Layout::ThreeRacks`](crate::cluster::Layout).
+    has_racks: bool,
     partitions: Vec<TopicPartition>,
 }
 
@@ -39,7 +50,8 @@ impl Operator {
     pub async fn new(cluster: &Cluster) -> Operator {
         let admin = cluster.admin();
         admin.describe_topics(None).await.unwrap();
-        Operator { admin, brokers: cluster.brokers(), partitions: cluster.partitions().await }
+        let has_racks = cluster.image().brokers.values().any(|broker| broker.rack.is_some());
+        Operator { admin, has_racks, brokers: cluster.brokers(), partitions: cluster.partitions().await }
     }
 
     /// Performs some of the operations, each a moment after the previous one.
@@ -72,7 +84,19 @@ impl Operator {
             }
             Operation::ElectPreferredLeaders => report(&admin.elect_leaders(ElectionType::Preferred, None).await),
             Operation::Maintenance => {
-                report(&(broker, admin.alter_maintenance(broker, MaintenanceAction::Start).await));
+                let target = match self.has_racks && one_in(2) {
+                    true => MaintenanceTarget::Rack(rack_of(broker)),
+                    false => MaintenanceTarget::Node(broker),
+                };
+                report(&(&target, admin.alter_maintenance(&target, MaintenanceAction::Start).await));
+            }
+            Operation::Balance => {
+                let value = choose(&["true", "true", "false"]);
+                report(&(value, self.configure(ResourceKind::Broker, "", &[BALANCER], Some(value)).await));
+            }
+            Operation::PreferRacks => {
+                let value = choose(&["0", "1,2", "2+0,1"]);
+                report(&(value, self.configure(ResourceKind::Broker, "", &[PREFERRED_RACKS], Some(value)).await));
             }
             Operation::ChangeDurability => {
                 let (topic, value) = (choose(&self.partitions).topic, choose(&["flushed", "written"]));
@@ -87,7 +111,12 @@ impl Operator {
 
     fn any_replicas(&self) -> Vec<NodeId> {
         let mut unused = self.brokers.clone();
-        (0..3).map(|_| unused.swap_remove(random_range(..unused.len()))).collect()
+        let mut draw = |_| {
+            let id = unused.swap_remove(random_range(..unused.len()));
+            unused.retain(|other| !self.has_racks || rack_of(*other) != rack_of(id));
+            id
+        };
+        (0..3).map(&mut draw).collect()
     }
 
     /// Sets the keys to the value, or deletes them.
@@ -106,13 +135,13 @@ impl Operator {
         self.admin.alter_configs(&ConfigResource { kind, name: name.to_owned() }, &changes).await
     }
 
-    /// Removes the throttles, and ends all maintenance.
+    /// Removes the throttles, disables the balancer, and ends all maintenance.
     pub async fn restore(&self) {
         let attempt = async || {
             for id in &self.brokers {
-                self.admin.alter_maintenance(*id, MaintenanceAction::Stop).await?;
+                self.admin.alter_maintenance(&MaintenanceTarget::Node(*id), MaintenanceAction::Stop).await?;
             }
-            self.configure(ResourceKind::Broker, "", &THROTTLES, None).await
+            self.configure(ResourceKind::Broker, "", &[&THROTTLES[..], &[BALANCER]].concat(), None).await
         };
         let started = uptime();
         while let Err(error) = attempt().await {
