@@ -103,24 +103,16 @@ async fn check_cluster(check: Check<'_>, view: &mut View) -> Result<Report, Clie
         (reports, unserved, reach)
     };
     let setting = |name| leaders::setting(server, &view.topics, name, deadline);
-    let settings = join(setting(MIN_INSYNC_REPLICAS.name()), setting(LEADER_PREFERRED_RACKS.name()));
-    let (
-        (mut reports, unserved, reach),
-        deletion,
-        links,
-        directories,
-        (nodes, quorum),
-        (min_in_sync, preferred_racks),
-        level,
-    ) = tokio::join!(
+    let ((mut reports, unserved, reach), deletion, links, directories, (nodes, quorum), settings, level) = tokio::join!(
         brokers,
         deletion::ask(server, deadline, flags),
         links::ask(slow, deadline),
         directories::ask(server, client, &view.cluster, &view.topics, deadline),
         membership,
-        settings,
+        join(setting(MIN_INSYNC_REPLICAS.name()), setting(LEADER_PREFERRED_RACKS.name())),
         metadata_level::ask(server, deadline, flags),
     );
+    let (min_in_sync, preferred_racks) = settings;
     refresh(server, view, &quorum, deadline).await?;
 
     let is_stale = view.cluster.is_stale || matches!(quorum, Quorum::Silent(_));
