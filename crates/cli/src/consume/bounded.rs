@@ -7,7 +7,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::log_offsets;
 use raftsman_cli_support::output::{complain, count};
 use raftsman_client::OffsetAt;
-use raftsman_client::scan::{Cursor, Direction, ScanOptions};
+use raftsman_client::scan::{Cursor, Direction, ReadAhead, ScanOptions};
 use raftsman_types::{ErrorCode, TopicPartition};
 
 use super::latest::Latest;
@@ -21,6 +21,7 @@ const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub struct BoundedRead<'a, 'p> {
     printer: &'a mut Printer<'p>,
+    reader: ReadAhead<'p>,
     options: ScanOptions,
     /// Whether the range ends with the log, and compaction may remove records in favour of newer ones beyond it.
     /// `None` until it matters.
@@ -40,9 +41,9 @@ struct Scanned {
 }
 
 impl<'a, 'p> BoundedRead<'a, 'p> {
-    pub fn new(printer: &'a mut Printer<'p>, options: ScanOptions) -> Self {
+    pub fn new(printer: &'a mut Printer<'p>, reader: ReadAhead<'p>, options: ScanOptions) -> Self {
         let reads_on = printer.arguments.until.map(|_| false);
-        BoundedRead { printer, options, reads_on, transaction_wait: Duration::ZERO, omissions: Vec::new() }
+        BoundedRead { printer, reader, options, reads_on, transaction_wait: Duration::ZERO, omissions: Vec::new() }
     }
 
     pub async fn read(&mut self, at: &TopicPartition, range: Range<i64>) -> Result<(), Failure> {
@@ -94,7 +95,7 @@ impl<'a, 'p> BoundedRead<'a, 'p> {
         let (mut log_end, mut has_gaps) = (range.start, false);
         while cursor.position < range.end && !self.printer.is_done() {
             let from = cursor.position;
-            let piece = match cursor.peek(&self.options, client).await {
+            let piece = match cursor.peek(&self.options, &self.reader).await {
                 Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                     let start = log_offsets(client, vec![at.clone()], OffsetAt::Earliest).await?.remove(at);
                     let start = start.filter(|start| *start > from).ok_or(error)?;

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use bounded::BoundedRead;
 use clap::Args;
+use futures::{StreamExt, TryStreamExt, stream};
 use printer::Printer;
 use raftsman_changes::position::{Resolved, resolve};
 use raftsman_changes::topics::{LogRanges, check_not_recreated};
@@ -17,7 +18,7 @@ use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::kafka::{ClientProperties, block_on, report_unreachable, report_unserved};
 use raftsman_cli_support::output::complain;
 use raftsman_cli_support::signals::EndSignals;
-use raftsman_client::scan::{Cursor, Direction, ScanOptions, Status, statuses};
+use raftsman_client::scan::{CONCURRENT_READS, Cursor, Direction, ReadAhead, ScanOptions, Status, statuses};
 use raftsman_client::{Client, ConsumerOptions, ConsumerRecord, OffsetAt, Offsets, ResetTo};
 use raftsman_kafka_tools::console_consumer::{ConsumerArguments, POLL, Source};
 use raftsman_metadata::{Operation, Resource};
@@ -150,7 +151,8 @@ async fn read(printer: &mut Printer<'_>, properties: &ClientProperties) -> Resul
     }
     let ends = offsets_at(client, arguments.until.unwrap_or(ResetTo::Current), &ranges, scan_options).await?;
     printer.offsets_left = starts.values().zip(ends.values()).map(|(from, end)| (end - from).max(0)).sum();
-    let mut bounded = BoundedRead::new(printer, scan_options);
+    let cursors = starts.iter().zip(ends.values()).map(|((at, from), end)| Cursor::new(at.clone(), *from, *end));
+    let mut bounded = BoundedRead::new(printer, ReadAhead::new(client, cursors, &scan_options), scan_options);
     for ((at, from), end) in starts.into_iter().zip(ends.into_values()) {
         bounded.read(&at, from..end).await?;
     }
@@ -180,16 +182,15 @@ async fn offsets_at(
         return Ok(plan.into_iter().map(|(at, (offset, _))| (at, offset)).collect());
     };
     let records = usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
-    let mut offsets = Offsets::new();
-    for (at, &end) in &ranges.ends {
+    let offsets = stream::iter(&ranges.ends).map(async |(at, &end)| {
         let start = ranges.starts.get(at).copied().unwrap_or(end);
         let (direction, from, last) =
             if count > 0 { (Direction::Forward, start, end) } else { (Direction::Back, end, start) };
         let mut cursor = Cursor::new(at.clone(), from, last);
         cursor.skip(records, &ScanOptions { direction, ..options }, client).await?;
-        offsets.insert(at.clone(), cursor.position);
-    }
-    Ok(offsets)
+        Ok((at.clone(), cursor.position))
+    });
+    offsets.buffer_unordered(CONCURRENT_READS).try_collect().await
 }
 
 async fn follow(printer: &mut Printer<'_>, mut source: Source, read_committed: bool) -> Result<ExitCode, Failure> {

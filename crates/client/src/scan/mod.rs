@@ -2,11 +2,13 @@
 //!
 //! [`Cursor`] chooses the pieces, and [`read_piece`] reads one together with the outcome of its transactions.
 
+mod ahead;
 mod read;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
+pub use ahead::{CONCURRENT_READS, ReadAhead};
 use bytes::Bytes;
 use raftsman_types::{ErrorCode, TopicPartition};
 pub use read::{Piece, Read, Status, read_piece, statuses};
