@@ -223,6 +223,13 @@ async fn scan(client: &Client, lags: &mut GroupLags) -> BTreeMap<TopicPartition,
     let deadline = Instant::now() + SCAN_TIMEOUT;
     let mut behind = Vec::from_iter(lags.unread.iter_mut().filter(|(_, lag)| lag.has_records()));
     behind.sort_by_key(|(_, lag)| lag.records);
+    // One request for all topics. Each scan would otherwise ask for its own, and again for all earlier ones.
+    let topics = Vec::from_iter(behind.iter().map(|((at, _), _)| &*at.topic));
+    if !topics.is_empty()
+        && let Err(error) = client.refresh(client.metadata().version, &topics).await
+    {
+        tracing::debug!("the scans have to find their leaders themselves: {error}");
+    }
     let ends = &lags.ends;
     let scans = behind.into_iter().map(async |((at, _), lag)| {
         let end = *ends.get(at)?;
