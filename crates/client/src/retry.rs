@@ -9,7 +9,7 @@ use crate::{ClientError, ClientOptions};
 pub(crate) const LONG_WAIT: Duration = Duration::from_secs(5);
 
 /// The exponential backoff and the deadline of one call.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Retry {
     started: Instant,
     deadline: Instant,

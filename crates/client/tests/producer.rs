@@ -13,6 +13,8 @@ use raftsman_client::{
 };
 use raftsman_env::time::Instant;
 use raftsman_types::{ErrorCode, TopicPartition};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
 async fn producer(broker: &FakeBroker) -> Producer {
     let client = Client::connect(&broker.address().to_string(), ClientOptions::default()).await.unwrap();
@@ -89,6 +91,35 @@ async fn what_cannot_be_mended_fails_its_batch_alone() {
     assert!(failed >= 1);
     assert_eq!(broker.log(), acked);
     assert_eq!(broker.producer_ids(), 2, "the sequences of the failed batch are not used again");
+}
+
+#[tokio::test]
+async fn under_random_faults_acknowledged_records_are_written_once_and_in_order() {
+    use Reaction::{Append, AppendAndHangUp, AppendAndReject, HangUp, Reject};
+    let retriable = [
+        AppendAndHangUp,
+        HangUp,
+        AppendAndReject(ErrorCode::NotEnoughReplicasAfterAppend),
+        Reject(ErrorCode::NotLeaderOrFollower),
+    ];
+    for seed in 0..60 {
+        let mut rng = StdRng::seed_from_u64(seed);
+        let script = (0..60).map(|_| retriable.get(rng.random_range(0..12)).copied().unwrap_or(Append)).collect();
+        let broker = FakeBroker::start(script).await;
+        broker.limit_batches(rng.random_range(1..8));
+        let pause = Duration::from_millis(1);
+        let options = ClientOptions { retry_backoff: pause, max_retry_backoff: pause, ..ClientOptions::default() };
+        let client = Client::connect(&broker.address().to_string(), options).await.unwrap();
+        let retries = [0, 1, u32::MAX][seed as usize % 3];
+        let producer = Producer::new(client, ProducerOptions { batch_bytes: 100, retries, ..Default::default() });
+        let mut acked = Vec::new();
+        for (value, delivery) in (0..).zip(send(&producer, 0..200).await) {
+            acked.extend(delivery.await.ok().map(|_| value));
+        }
+        let log = Vec::from_iter(broker.log().iter().map(|value| value.parse::<u32>().unwrap()));
+        assert!(log.is_sorted_by(|a, b| a < b) && acked.iter().all(|it| log.contains(it)), "seed {seed}: {log:?}");
+        assert!(acked.len() == 200 || retries < u32::MAX, "seed {seed}: {acked:?}");
+    }
 }
 
 #[tokio::test]

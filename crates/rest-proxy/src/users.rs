@@ -45,7 +45,9 @@ impl Users {
         }
         let client = client()?;
         let request_timeout = client.options().request_timeout;
-        let producer = Producer::new(client.clone(), ProducerOptions { request_timeout, ..ProducerOptions::default() });
+        let batch_bytes = ProducerOptions::LARGE_BATCH_BYTES;
+        let options = ProducerOptions { request_timeout, batch_bytes, ..ProducerOptions::default() };
+        let producer = Producer::new(client.clone(), options);
         let user = User { client, producer, space: Arc::new(Semaphore::new(USER_BYTES)), created: Instant::now() };
         Ok(users.entry(id).or_insert(Arc::new(user)).clone())
     }

@@ -134,7 +134,8 @@ pub fn run(arguments: &Arguments) -> Result<ExitCode, Failure> {
     let topic = arguments.topic.as_str();
     let inputs = if arguments.tombstone { vec![Input::loaded(b"null")] } else { Input::all(&arguments.files)? };
     let target = arguments.client.resolve()?;
-    let properties = target.properties(&arguments.client.command_property)?;
+    let mut properties = target.properties(&arguments.client.command_property)?;
+    properties.set_default("batch.size", &ProducerOptions::LARGE_BATCH_BYTES.to_string());
     let (mut client_options, options) = properties.producer_options("raftsman-produce")?;
     client_options.allow_auto_topic_creation = false;
     properties.reject_transactions()?;

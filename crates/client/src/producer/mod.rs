@@ -1,20 +1,24 @@
-//! An idempotent producer (KIP-98). Each partition has its own task, which keeps one batch in
-//! flight and retries it with the same producer id and sequence until the current leader
-//! acknowledges it. So a partition's records stay in order and are written once, whichever broker
-//! dies.
+//! An idempotent producer (KIP-98). It retries a batch with the same producer id and sequence until the current leader
+//! acknowledges it. So a partition's records stay in order and are written once, whichever broker dies.
+//!
+//! Callers pass their records to one task, `sender`. It has a `queue` for each partition, and several `request`s in
+//! flight to each leader.
 
 mod delivery;
 mod identity;
 mod options;
+mod queue;
+mod request;
 mod sender;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use raftsman_env::runtime::boxed;
+use raftsman_env::sync::Mutex;
 use raftsman_env::task::JoinSet;
 use raftsman_env::time::Instant;
-use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 
 pub use delivery::{Acked, Delivery};
 pub(crate) use identity::{Identity, TransactionalIdentity};
@@ -22,34 +26,36 @@ pub use options::{Acks, ProducerOptions};
 
 use crate::partitioner::{Partitioner, StickyPartitioner, partition_for_key};
 use crate::{Client, ClientError, ProducerRecord};
-use identity::IdentitySource;
-use sender::{PartitionSender, Queued};
+use queue::{Queued, Settings};
 
-/// The capacity of each partition's queue, in records. A full queue makes the caller wait.
-const QUEUED_PER_PARTITION: usize = 4_096;
+/// The capacity of each partition's queue, unless its batches need more. A full queue makes the caller wait.
+const QUEUED_BYTES: usize = 8 << 20;
+/// Records without a key go to the next partition after this many bytes, or after a smaller batch.
+const MAX_TURN_BYTES: usize = 16 << 10;
 
 /// Sends records to partitions, and reports the outcome of each.
 #[derive(Debug)]
 pub struct Producer {
     client: Client,
     options: ProducerOptions,
-    identities: Arc<IdentitySource>,
     transactions: Option<TransactionalIdentity>,
-    state: Mutex<Senders>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Senders {
-    queues: HashMap<(Arc<str>, i32), mpsc::Sender<Queued>>,
+struct State {
+    /// The number and the free bytes of each partition's queue.
+    queues: HashMap<(Arc<str>, i32), (usize, Arc<Semaphore>)>,
     sticky: HashMap<Arc<str>, StickyPartitioner>,
-    senders: JoinSet<()>,
+    /// Set by the first record.
+    records: Option<mpsc::UnboundedSender<sender::Message>>,
+    sender: JoinSet<()>,
 }
 
 impl Producer {
     /// A producer on a client's cluster. Nothing is sent before the first record.
     pub fn new(client: Client, options: ProducerOptions) -> Producer {
-        let identities = Arc::new(IdentitySource::new(client.clone()));
-        Producer { client, options, identities, transactions: None, state: Mutex::default() }
+        Producer { client, options, transactions: None, state: Mutex::default() }
     }
 
     /// A producer whose records belong to the transactions of this identity.
@@ -97,8 +103,12 @@ impl Producer {
             (Some(partition), ..) => partition,
             (None, Some(key), Partitioner::ByKey) => partition_for_key(key, partitions),
             (None, _, partitioner) => {
-                let turn_bytes = if partitioner == Partitioner::RoundRobin { 1 } else { self.options.batch_bytes };
-                let mut state = self.state.lock().await;
+                let turn_bytes = if partitioner == Partitioner::RoundRobin {
+                    1
+                } else {
+                    self.options.batch_bytes.min(MAX_TURN_BYTES)
+                };
+                let mut state = self.state.lock();
                 state.sticky.entry(topic.clone()).or_default().next(partitions, record.size_in_bytes(), turn_bytes)
             }
         };
@@ -109,7 +119,7 @@ impl Producer {
         Ok(partition)
     }
 
-    /// Passes a record to its partition's task. If the record fails, the error is sent to `failures`. That sender
+    /// Passes a record to its partition's queue. If the record fails, the error is sent to `failures`. That sender
     /// is dropped once the record's outcome is known.
     pub(crate) async fn enqueue(
         &self,
@@ -118,42 +128,47 @@ impl Producer {
         failures: Option<mpsc::Sender<ClientError>>,
         deadline: Option<Instant>,
     ) -> Result<Delivery, ClientError> {
-        let queue = self.queue(&mut *self.state.lock().await, record.topic.clone(), partition);
-        let (settle, delivery) = oneshot::channel();
+        let capacity = self.options.batch_bytes.saturating_mul(8).clamp(QUEUED_BYTES, i32::MAX as usize);
+        let (number, space) = {
+            let queues = &mut self.state.lock().queues;
+            let next = queues.len();
+            let new = || (next, Arc::new(Semaphore::new(capacity)));
+            queues.entry((record.topic.clone(), partition)).or_insert_with(new).clone()
+        };
         let timestamp_ms = record.timestamp_ms.unwrap_or_else(|| self.client.options().record_clock.now().0);
-        queue
-            .send(Queued { record, timestamp_ms, settle, failures, deadline })
-            .await
-            .map_err(|_| ClientError::Closed)?;
+        let bytes = (record.size_in_bytes() + size_of::<Queued>()).min(capacity) as u32;
+        let space = space.acquire_many_owned(bytes).await.map_err(|_| ClientError::Closed)?;
+        let (settle, delivery) = oneshot::channel();
+        self.pass_on((number, partition, Queued { record, timestamp_ms, settle, failures, deadline, _space: space }))?;
         Ok(Delivery::new(delivery))
     }
 
-    fn queue(&self, state: &mut Senders, topic: Arc<str>, partition: i32) -> mpsc::Sender<Queued> {
-        let at = (topic, partition);
-        if let Some(queue) = state.queues.get(&at) {
-            return queue.clone();
-        }
-        let (queue, queued) = mpsc::channel(QUEUED_PER_PARTITION);
-        let (client, options) = (self.client.clone(), self.options.clone());
-        let sender = PartitionSender::new(client, options, self.identities.clone(), at.clone(), queued);
-        let sender = sender.in_transactions(self.transactions.clone());
-        state.senders.spawn(boxed(sender.run()));
-        state.queues.insert(at, queue.clone());
-        queue
+    fn pass_on(&self, message: sender::Message) -> Result<(), ClientError> {
+        let State { records, sender, .. } = &mut *self.state.lock();
+        let records = records.get_or_insert_with(|| {
+            let (options, client) = (self.options.clone(), self.client.options().clone());
+            let settings = Settings { options, client, transactions: self.transactions.clone() };
+            let (records, received) = mpsc::unbounded_channel();
+            sender.spawn(boxed(sender::run(self.client.clone(), settings, received)));
+            records
+        });
+        records.send(message).map_err(|_| ClientError::Closed)
     }
 
     /// Abandons all unacknowledged records. They may still be written.
     pub(crate) async fn stop_sending(&self) {
-        let mut state = self.state.lock().await;
-        state.queues.clear();
-        state.senders.shutdown().await;
+        let mut sender = {
+            let mut state = self.state.lock();
+            state.records = None;
+            std::mem::take(&mut state.sender)
+        };
+        sender.shutdown().await;
     }
 
     /// Waits until every enqueued record is acknowledged or has failed, and closes the producer.
     pub async fn close(self) {
-        let Senders { queues, mut senders, .. } = self.state.into_inner();
-        drop(queues);
-        // A sender ends when its queue is closed and empty.
-        while senders.join_next().await.is_some() {}
+        let State { records, mut sender, .. } = self.state.into_inner();
+        drop(records);
+        sender.join_next().await;
     }
 }

@@ -51,6 +51,11 @@ pub struct ProducerOptions {
     pub partitioner: Partitioner,
 }
 
+impl ProducerOptions {
+    /// A `batch_bytes` for bulk loads, just below a topic's default limit. A batch never waits to fill it.
+    pub const LARGE_BATCH_BYTES: usize = 1_000_000;
+}
+
 impl Default for ProducerOptions {
     fn default() -> ProducerOptions {
         ProducerOptions {

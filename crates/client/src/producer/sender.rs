@@ -1,369 +1,243 @@
-use std::sync::Arc;
-use std::time::Duration;
+//! The producer's task. It does what the partitions' queues need, and joins the batches for each leader into requests.
 
-use bytes::Bytes;
-use raftsman_env::time::{Instant, timeout_at};
-use raftsman_protocol::messages::produce::{
-    PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
-};
-use raftsman_protocol::{Records, Str};
-use raftsman_records::BatchBuilder;
-use raftsman_types::{ErrorCode, LeaderEpoch};
-use tokio::sync::{mpsc, oneshot};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::future::poll_fn;
+use std::task::{Poll, ready};
 
-use super::identity::{Identity, IdentitySource, TransactionalIdentity};
-use super::options::{Acks, ProducerOptions};
-use super::{Acked, ClientError};
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use futures::stream::{FuturesOrdered, FuturesUnordered};
+use raftsman_env::time::{Instant, sleep_until};
+use raftsman_types::{ErrorCode, TopicPartition};
+use tokio::sync::mpsc;
+
+use super::identity::{Identity, IdentitySource};
+use super::queue::{Attempt, MAX_UNSETTLED_BATCHES, Need, PartitionQueue, Queued, Settings};
+use super::request::{error, produce};
 use crate::retry::Retry;
-use crate::{BrokerAddress, Client, Lane, ProducerRecord};
+use crate::{Client, ClientError};
 
-/// The last version with topic names; hints about new leaders come with 10 (KIP-951).
-const PRODUCE_VERSION: i16 = 12;
-/// The last version that requires AddPartitionsToTxn. Later versions add the partition implicitly (KIP-890).
-const PRODUCE_ANNOUNCED_VERSION: i16 = 11;
+/// A request takes no batch that would make it larger, unless it is empty. Kafka's producer has the same default.
+const MAX_REQUEST_BYTES: usize = 1 << 20;
+/// The most records that are queued between two looks at the responses.
+const RECORDS_PER_TURN: usize = 4_096;
 
-/// A record waiting for its batch.
-#[derive(Debug)]
-pub(super) struct Queued {
-    pub record: ProducerRecord,
-    pub timestamp_ms: i64,
-    pub settle: oneshot::Sender<Result<Acked, ClientError>>,
-    /// Receives the error if the record fails.
-    pub failures: Option<mpsc::Sender<ClientError>>,
-    /// Overrides the delivery timeout. A batch uses the latest deadline of its records.
-    pub deadline: Option<Instant>,
+/// A record with the number of its queue, and its partition.
+pub(super) type Message = (usize, i32, Queued);
+
+enum Event {
+    Response(Vec<(usize, Attempt)>),
+    Resume(usize, Retry, Result<Option<Identity>, ClientError>),
+    Lingered(usize),
 }
 
-/// Sends one partition's records, a batch at a time.
-pub(super) struct PartitionSender {
-    client: Client,
-    options: ProducerOptions,
-    identities: Arc<IdentitySource>,
-    topic: Arc<str>,
-    partition: i32,
-    queued: mpsc::Receiver<Queued>,
-    /// A record that did not fit in the previous batch.
-    held: Option<Queued>,
-    identity: Option<Identity>,
-    /// Whether a batch with an unknown outcome was sent under the shared identity, so that its
-    /// sequence numbers cannot be used again.
-    needs_fresh_identity: bool,
-    /// The sequence of the next record.
-    sequence: i32,
-    transactions: Option<TransactionalIdentity>,
-    /// The identity under which a transactional batch failed. Its later sequence numbers cannot be used.
-    failed_identity: Option<Identity>,
-    /// The remaining parts of a split batch, as a stack.
-    parts: Vec<Vec<Queued>>,
+struct Partition {
+    queue: PartitionQueue,
+    /// The leader that got the last batch, and the version of the metadata that named it.
+    sent_to: (Option<i32>, u64),
+    is_ready: bool,
+    is_lingering: bool,
 }
 
-/// The outcome of one attempt to send a batch.
-enum Attempt {
-    Acked(Option<i64>),
-    /// The batch was not appended, or the outcome is unknown. The batch is retried, immediately if the new leader
-    /// is known.
-    Again {
-        error: ClientError,
-        immediately: bool,
-    },
-    /// The error is not retriable.
-    Failed(ClientError),
-    /// The broker has no state for this producer ID, and this was the batch's first attempt.
-    UnknownProducer(ClientError),
+#[derive(Default)]
+struct Leader<'a> {
+    /// The partitions that wait for a request, the longest first.
+    ready: VecDeque<usize>,
+    /// They start and end in order, which the queues rely on.
+    requests: FuturesOrdered<BoxFuture<'a, Event>>,
 }
 
-/// Where to split a rejected batch, so that records do not fail because of their neighbors. Records with the same
-/// deadline belong together, and are separated only if the batch is too large.
-fn split_point(batch: &[Queued], error: &ClientError) -> Option<usize> {
-    match error.code()? {
-        ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => (batch.len() > 1).then_some(batch.len() / 2),
-        ErrorCode::InvalidRecord | ErrorCode::InvalidTimestamp => {
-            batch.iter().position(|queued| queued.deadline != batch[0].deadline)
+struct Sender<'a> {
+    client: &'a Client,
+    settings: &'a Settings,
+    identities: &'a IdentitySource,
+    partitions: BTreeMap<usize, Partition>,
+    leaders: BTreeMap<i32, Leader<'a>>,
+    tasks: FuturesUnordered<BoxFuture<'a, Event>>,
+    /// The partitions whose needs may have changed.
+    changed: BTreeSet<usize>,
+    is_closing: bool,
+}
+
+/// Runs until `records` is closed and all of them are settled.
+pub(super) async fn run(client: Client, settings: Settings, mut records: mpsc::UnboundedReceiver<Message>) {
+    let mut sender = Sender {
+        client: &client,
+        settings: &settings,
+        identities: &IdentitySource::new(client.clone()),
+        partitions: BTreeMap::new(),
+        leaders: BTreeMap::new(),
+        tasks: FuturesUnordered::new(),
+        changed: BTreeSet::new(),
+        is_closing: false,
+    };
+    let mut received = Vec::new();
+    while !(sender.is_closing && sender.partitions.values().all(|partition| partition.queue.is_empty())) {
+        let is_open = !sender.is_closing;
+        tokio::select! {
+            biased;
+            event = sender.next_event() => sender.handle(event),
+            count = records.recv_many(&mut received, RECORDS_PER_TURN), if is_open => match count {
+                0 => sender.close(),
+                _ => sender.enqueue(received.drain(..)),
+            },
         }
-        _ => None,
+        sender.advance();
     }
 }
 
-impl PartitionSender {
-    pub fn new(
-        client: Client,
-        options: ProducerOptions,
-        identities: Arc<IdentitySource>,
-        (topic, partition): (Arc<str>, i32),
-        queued: mpsc::Receiver<Queued>,
-    ) -> PartitionSender {
-        PartitionSender {
-            client,
-            options,
-            identities,
-            topic,
-            partition,
-            queued,
-            held: None,
-            identity: None,
-            needs_fresh_identity: false,
-            sequence: 0,
-            transactions: None,
-            failed_identity: None,
-            parts: Vec::new(),
-        }
-    }
-
-    pub fn in_transactions(self, transactions: Option<TransactionalIdentity>) -> PartitionSender {
-        PartitionSender { transactions, ..self }
-    }
-
-    /// Runs until the queue is closed and empty.
-    pub async fn run(mut self) {
-        while let Some(mut batch) = self.next_batch().await {
-            let mut outcome = self.deliver(&batch).await;
-            // A rejected batch has not consumed its sequence numbers.
-            while let Some(at) = outcome.as_ref().err().and_then(|error| split_point(&batch, error)) {
-                self.parts.push(batch.split_off(at));
-                outcome = self.deliver(&batch).await;
-            }
-            if let (Err(error), Some(identity)) = (&outcome, &self.transactions) {
-                outcome = Err(error.clone().or_fenced(&identity.transactional_id));
-                self.failed_identity = Some(identity.current());
-            } else if outcome.is_err() {
-                // The batch may have been appended, so its sequence numbers must not be reused.
-                self.needs_fresh_identity = self.identity.take().is_some() || self.needs_fresh_identity;
-                self.sequence = 0;
-            }
-            for (queued, i) in batch.into_iter().zip(0..) {
-                if let (Err(error), Some(failures)) = (&outcome, queued.failures) {
-                    // One failure is enough to end a transaction.
-                    let _ = failures.try_send(error.clone());
+impl<'a> Sender<'a> {
+    async fn next_event(&mut self) -> Event {
+        poll_fn(|context| {
+            for leader in self.leaders.values_mut() {
+                if let Poll::Ready(Some(event)) = leader.requests.poll_next_unpin(context) {
+                    return Poll::Ready(event);
                 }
-                let acked = |base: Option<i64>| Acked { partition: self.partition, offset: base.map(|base| base + i) };
-                // The caller may have dropped the `Delivery`.
-                let _ = queued.settle.send(outcome.clone().map(acked));
             }
+            ready!(self.tasks.poll_next_unpin(context)).map_or(Poll::Pending, Poll::Ready)
+        })
+        .await
+    }
+
+    fn handle(&mut self, event: Event) {
+        match event {
+            Event::Response(attempts) => {
+                for (number, attempt) in attempts {
+                    self.change(number).queue.on_response(attempt);
+                }
+            }
+            Event::Resume(number, retry, outcome) => self.change(number).queue.resume(retry, outcome),
+            Event::Lingered(number) => self.change(number).is_lingering = false,
         }
     }
 
-    /// Collects the next batch. Waits for the first record, and then up to `linger` for more.
-    async fn next_batch(&mut self) -> Option<Vec<Queued>> {
-        if let Some(part) = self.parts.pop() {
-            return Some(part);
-        }
-        let first = match self.held.take() {
-            Some(held) => held,
-            None => self.queued.recv().await?,
-        };
-        let mut size = first.record.size_in_bytes();
-        let mut batch = vec![first];
-        let full_at = Instant::now() + self.options.linger;
-        let max_bytes = self.options.batch_bytes.min(self.options.max_request_bytes);
-        while size < max_bytes {
-            let next = match self.queued.try_recv() {
-                Ok(next) => next,
-                Err(_) if self.options.linger.is_zero() => break,
-                Err(_) => match timeout_at(full_at, self.queued.recv()).await {
-                    Ok(Some(next)) => next,
-                    Ok(None) | Err(_) => break,
-                },
+    fn change(&mut self, number: usize) -> &mut Partition {
+        self.changed.insert(number);
+        self.partitions.get_mut(&number).expect("partitions are never removed")
+    }
+
+    fn enqueue(&mut self, messages: impl Iterator<Item = Message>) {
+        let now = Instant::now();
+        for (number, partition, queued) in messages {
+            let new = || {
+                let at = TopicPartition { topic: queued.record.topic.clone(), partition };
+                let queue = PartitionQueue::new(at, self.settings, now);
+                Partition { queue, sent_to: (None, 0), is_ready: false, is_lingering: false }
             };
-            size += next.record.size_in_bytes();
-            if size > max_bytes {
-                self.held = Some(next);
-                break;
-            }
-            batch.push(next);
+            self.partitions.entry(number).or_insert_with(new).queue.push(queued, now);
+            self.changed.insert(number);
         }
-        Some(batch)
     }
 
-    /// Sends one batch until it is acknowledged. Returns the offset of its first record.
-    async fn deliver(&mut self, batch: &[Queued]) -> Result<Option<i64>, ClientError> {
-        let (size, max_bytes) = (batch[0].record.size_in_bytes(), self.options.max_request_bytes);
-        if size > max_bytes {
-            let message = format!("the record has about {size} bytes, and max.request.size is {max_bytes}");
-            return Err(ClientError::Server { code: ErrorCode::RecordListTooLarge, message });
-        }
-        let left = batch.iter().filter_map(|queued| queued.deadline).max().map(|deadline| deadline - Instant::now());
-        if left == Some(Duration::ZERO) {
-            let what =
-                || format!("not sent, because earlier records for {}-{} took too long", self.topic, self.partition);
-            return Err(ClientError::server(ErrorCode::RequestTimedOut.code(), None, what));
-        }
-        let mut retry = Retry::new(self.client.options(), left.unwrap_or(self.options.delivery_timeout));
-        let mut bytes = self.encode(batch, &mut retry).await?;
-        let mut attempts = 0;
+    fn close(&mut self) {
+        self.is_closing = true;
+        self.changed.extend(self.partitions.keys());
+    }
+
+    /// Starts all requests and tasks that can start now.
+    fn advance(&mut self) {
+        let now = Instant::now();
         loop {
-            match self.attempt(&bytes, attempts, &retry).await {
-                Attempt::Acked(base_offset) => {
-                    self.sequence = next_sequence(self.sequence, batch.len());
-                    return Ok(base_offset);
-                }
-                Attempt::Failed(error) => return Err(error),
-                Attempt::UnknownProducer(error) => {
-                    tracing::debug!(topic = %self.topic, partition = self.partition, %error, "producer id renewed");
-                    self.identity = Some(self.identities.fresh(&mut retry).await?);
-                    self.sequence = 0;
-                    bytes = self.encode(batch, &mut retry).await?;
-                }
-                Attempt::Again { error, .. } if attempts == self.options.retries => return Err(error),
-                Attempt::Again { error, immediately } => {
-                    attempts += 1;
-                    tracing::debug!(topic = %self.topic, partition = self.partition, %error, "batch sent again");
-                    if !immediately {
-                        let at = format!("{}-{}", self.topic, self.partition);
-                        retry.pause(|| format!("records for {at}: {error}")).await?;
-                    }
+            while let Some(number) = self.changed.pop_first() {
+                if let Some(leader) = self.serve(number, now)
+                    && let Some(partition) = self.partitions.get_mut(&number).filter(|it| !it.is_ready)
+                {
+                    partition.is_ready = true;
+                    self.leaders.entry(leader).or_default().ready.push_back(number);
                 }
             }
+            let can_send =
+                |leader: &Leader<'_>| !leader.ready.is_empty() && leader.requests.len() < MAX_UNSETTLED_BATCHES;
+            let Some((id, _)) = self.leaders.iter().find(|(_, leader)| can_send(leader)) else { return };
+            self.send(*id, now);
         }
     }
 
-    async fn encode(&mut self, batch: &[Queued], retry: &mut Retry) -> Result<Bytes, ClientError> {
-        let mut builder = BatchBuilder::new(self.options.compression);
-        if let Some(transactions) = &self.transactions {
-            let identity = transactions.current();
-            if self.failed_identity == Some(identity) {
-                return Err(ClientError::Closed);
-            }
-            if self.identity.replace(identity) != Some(identity) {
-                self.sequence = 0;
-            }
-            builder = builder.producer(identity.id, identity.epoch, self.sequence).transactional(true);
-        } else if self.options.is_idempotent && self.options.acks == Acks::All {
-            let identity = match self.identity {
-                Some(identity) => identity,
-                None if self.needs_fresh_identity => self.identities.fresh(retry).await?,
-                None => self.identities.shared(retry).await?,
-            };
-            self.identity = Some(identity);
-            builder = builder.producer(identity.id, identity.epoch, self.sequence);
-        }
-        for Queued { record, timestamp_ms, .. } in batch {
-            let headers: Vec<(&str, Option<&[u8]>)> =
-                record.headers.iter().map(|(name, value)| (name.as_str(), value.as_deref())).collect();
-            builder.append(*timestamp_ms, record.key.as_deref(), record.value.as_deref(), &headers);
-        }
-        Ok(builder.build(0, LeaderEpoch::NONE))
-    }
-
-    async fn attempt(&mut self, bytes: &Bytes, attempts: u32, retry: &Retry) -> Attempt {
-        // Do not hold the metadata during the request, or each leader change would have to copy it.
-        let (seen, leader) = {
-            let metadata = self.client.metadata();
-            (metadata.version, metadata.leader(&self.topic, self.partition))
-        };
-        let Some(leader) = leader else {
-            return self.refresh_leaders(seen, ErrorCode::LeaderNotAvailable).await;
-        };
-        let version = self.version();
-        let sent = async {
-            let connection = self.client.connection(leader, Lane::Ordinary).await?;
-            let request = self.request(bytes);
-            if self.options.acks == Acks::None {
-                connection.send_without_response(&request, version).await?;
-                return Ok(None);
-            }
-            // The broker responds within the request's own timeout, so a longer wait means that the connection is
-            // dead.
-            let left = retry.deadline().saturating_duration_since(Instant::now());
-            let max_wait =
-                (self.options.request_timeout + Duration::from_secs(1)).min(left.max(Duration::from_secs(1)));
-            connection.request_slow(&request, version, max_wait).await.map(Some)
-        };
-        match sent.await {
-            Ok(None) => Attempt::Acked(None),
-            Ok(Some(response)) => self.handle_response(response, attempts, seen).await,
-            Err(error) if error.is_retriable() => {
-                // The connection is gone; the metadata may already name another leader.
-                let fresh = self.client.refresh(seen, &[&self.topic]).await;
-                let moved = fresh.is_ok_and(|m| m.leader(&self.topic, self.partition).is_some_and(|l| l != leader));
-                Attempt::Again { error, immediately: moved }
-            }
-            Err(error) => Attempt::Failed(error),
-        }
-    }
-
-    fn version(&self) -> i16 {
-        let is_announced = self.transactions.as_ref().is_some_and(|identity| !identity.has_epochs());
-        if is_announced { PRODUCE_ANNOUNCED_VERSION } else { PRODUCE_VERSION }
-    }
-
-    fn request(&self, bytes: &Bytes) -> ProduceRequest {
-        let data = PartitionProduceData { index: self.partition, records: Some(Records::from(bytes.clone())) };
-        let topic = TopicProduceData {
-            name: Str::from(self.topic.clone()),
-            partition_data: vec![data],
-            ..TopicProduceData::default()
-        };
-        ProduceRequest {
-            transactional_id: self.transactions.as_ref().map(|identity| identity.transactional_id.clone()),
-            acks: self.options.acks.code(),
-            timeout_ms: i32::try_from(self.options.request_timeout.as_millis()).unwrap_or(i32::MAX),
-            topic_data: vec![topic],
-        }
-    }
-
-    async fn handle_response(&mut self, response: ProduceResponse, attempts: u32, seen: u64) -> Attempt {
-        let ProduceResponse { mut responses, node_endpoints, .. } = response;
-        let Some(partition) = responses.pop().and_then(|mut topic| topic.partition_responses.pop()) else {
-            return self.refresh_leaders(seen, ErrorCode::UnknownServerError).await;
-        };
-        let code = ErrorCode::from_code(partition.error_code);
-        let error = || self.error(&partition);
-        match code {
-            ErrorCode::None => Attempt::Acked((partition.base_offset >= 0).then_some(partition.base_offset)),
-            // An earlier attempt appended the batch, and its response was lost.
-            ErrorCode::DuplicateSequenceNumber => Attempt::Acked(None),
-            ErrorCode::UnknownProducerId if attempts == 0 && self.transactions.is_none() => {
-                Attempt::UnknownProducer(error())
-            }
-            ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch => {
-                let leader = (partition.current_leader.leader_id, partition.current_leader.leader_epoch);
-                let endpoint = node_endpoints.iter().find(|node| node.node_id == leader.0);
-                let address = endpoint.and_then(|node| {
-                    let (host, port) = (node.host.to_string(), u16::try_from(node.port).ok()?);
-                    Some(BrokerAddress { node_id: node.node_id, host, port, rack: None })
-                });
-                if self.client.learn_leader(&self.topic, self.partition, leader, address) {
-                    return Attempt::Again { error: error(), immediately: true };
+    /// Starts the task that a partition needs. If it needs a request instead, returns the leader.
+    fn serve(&mut self, number: usize, now: Instant) -> Option<i32> {
+        let (client, identities, partition) = (self.client, self.identities, self.partitions.get_mut(&number)?);
+        let task: BoxFuture<'a, Event> = match partition.queue.next(self.settings, now, self.is_closing) {
+            Need::Nothing => return None,
+            Need::Request => {
+                let (metadata, at) = (client.metadata(), &partition.queue.at);
+                let leader = metadata.leader(&at.topic, at.partition);
+                if partition.queue.has_batch_in_flight() {
+                    return leader.filter(|_| leader == partition.sent_to.0);
                 }
-                self.refresh_leaders(seen, code).await
+                partition.sent_to = (leader, metadata.version);
+                if leader.is_none() {
+                    let error = error(at, ErrorCode::LeaderNotAvailable.code(), None);
+                    partition.queue.take_batch(self.settings, now);
+                    self.change(number).queue.on_response(Attempt::Again { error, immediately: false });
+                }
+                return leader;
             }
-            _ if code.is_retriable() => self.refresh_leaders_after(seen, error()).await,
-            _ => Attempt::Failed(error()),
+            Need::Linger(_) if std::mem::replace(&mut partition.is_lingering, true) => return None,
+            Need::Linger(until) => Box::pin(async move {
+                sleep_until(until).await;
+                Event::Lingered(number)
+            }),
+            Need::Identity { is_fresh, mut retry } => Box::pin(async move {
+                let identity =
+                    if is_fresh { identities.fresh(&mut retry).await } else { identities.shared(&mut retry).await };
+                Event::Resume(number, retry, identity.map(Some))
+            }),
+            Need::Pause { error, mut retry } => {
+                let (at, sent_to) = (partition.queue.at.clone(), partition.sent_to);
+                Box::pin(async move {
+                    let paused = find_leader_or_pause(client, &at, sent_to, &error, &mut retry).await;
+                    Event::Resume(number, retry, paused.map(|()| None))
+                })
+            }
+        };
+        self.tasks.push(task);
+        None
+    }
+
+    /// Sends one request with the batches of the partitions that have waited longest for this leader.
+    fn send(&mut self, leader: i32, now: Instant) {
+        let mut ready = std::mem::take(&mut self.leaders.entry(leader).or_default().ready);
+        let max_bytes = MAX_REQUEST_BYTES.min(self.settings.options.max_request_bytes);
+        let (mut numbers, mut batches, mut bytes, mut deadlines) = (Vec::new(), Vec::new(), 0, Vec::new());
+        while let Some(number) = ready.pop_front() {
+            // The partition's leader or need may have changed while it waited.
+            if self.serve(number, now) == Some(leader) {
+                let settings = self.settings;
+                let queue = &mut self.change(number).queue;
+                bytes += queue.next_batch_bytes();
+                if bytes > max_bytes && !batches.is_empty() {
+                    ready.push_front(number);
+                    break;
+                }
+                let (batch, deadline) = queue.take_batch(settings, now);
+                batches.push((queue.at.clone(), batch));
+                numbers.push(number);
+                deadlines.push(deadline);
+            }
+            self.change(number).is_ready = false;
         }
-    }
-
-    fn error(&self, partition: &PartitionProduceResponse) -> ClientError {
-        let message = partition.error_message.as_ref().map(Str::as_str);
-        ClientError::server(partition.error_code, message, || format!("records for {}-{}", self.topic, self.partition))
-    }
-
-    async fn refresh_leaders(&self, seen: u64, code: ErrorCode) -> Attempt {
-        let what = || format!("records for {}-{}", self.topic, self.partition);
-        self.refresh_leaders_after(seen, ClientError::server(code.code(), None, what)).await
-    }
-
-    async fn refresh_leaders_after(&self, seen: u64, error: ClientError) -> Attempt {
-        // After a failed refresh the sender pauses too; the next attempt refreshes again.
-        match self.client.refresh(seen, &[&self.topic]).await {
-            Ok(_) => Attempt::Again { error, immediately: false },
-            Err(error) => Attempt::Again { error, immediately: false },
+        let (context, state) = ((self.client, self.settings), self.leaders.entry(leader).or_default());
+        state.ready = ready;
+        if let Some(deadline) = deadlines.into_iter().min() {
+            state.requests.push_back(Box::pin(async move {
+                Event::Response(numbers.into_iter().zip(produce(context, leader, batches, deadline).await).collect())
+            }));
         }
     }
 }
 
-/// Sequence numbers wrap from `i32::MAX` to 0 (KIP-98).
-fn next_sequence(sequence: i32, records: usize) -> i32 {
-    ((i64::from(sequence) + records as i64) % (i64::from(i32::MAX) + 1)) as i32
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sequences_wrap_to_zero() {
-        assert_eq!(next_sequence(0, 3), 3);
-        assert_eq!(next_sequence(i32::MAX, 1), 0);
-        assert_eq!(next_sequence(i32::MAX - 1, 3), 1);
+/// After a failed refresh the sender pauses too, and the next attempt refreshes again.
+async fn find_leader_or_pause(
+    client: &Client,
+    at: &TopicPartition,
+    (old_leader, seen): (Option<i32>, u64),
+    error: &ClientError,
+    retry: &mut Retry,
+) -> Result<(), ClientError> {
+    let leader = client.refresh(seen, &[&at.topic]).await.ok().and_then(|it| it.leader(&at.topic, at.partition));
+    // Brokers with different metadata could otherwise send the batch back and forth without end.
+    if leader.is_some() && leader != old_leader && !retry.is_over() {
+        return Ok(());
     }
+    retry.pause(|| format!("records for {at}: {error}")).await
 }

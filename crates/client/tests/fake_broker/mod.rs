@@ -40,8 +40,9 @@ pub enum Reaction {
 struct State {
     script: VecDeque<Reaction>,
     log: Vec<String>,
-    /// The next sequence of each producer, and its last batch.
-    sequences: HashMap<i64, i32>,
+    /// The first and last sequence numbers of each producer's last five batches.
+    sequences: HashMap<i64, VecDeque<(i32, i32)>>,
+    max_batch_records: Option<i32>,
     producer_ids: i64,
     duplicates_dropped: u32,
     produce_requests: u32,
@@ -93,6 +94,11 @@ impl FakeBroker {
         self.state.lock().unwrap().last_partition += 1;
     }
 
+    /// Lets it reject larger batches as too large.
+    pub fn limit_batches(&self, records: i32) {
+        self.state.lock().unwrap().max_batch_records = Some(records);
+    }
+
     /// Where it listens.
     pub fn address(&self) -> SocketAddr {
         self.address
@@ -122,7 +128,9 @@ impl FakeBroker {
 async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<State>>) {
     while let Ok(length) = stream.read_i32().await {
         let mut frame = vec![0; length as usize];
-        stream.read_exact(&mut frame).await.unwrap();
+        if stream.read_exact(&mut frame).await.is_err() {
+            return;
+        }
         let mut reader = Reader::new(frame.into());
         let header = RequestHeader::decode(&mut reader).unwrap();
         let response = match ApiKey::from_code(header.api_key).unwrap() {
@@ -162,7 +170,9 @@ async fn serve(mut stream: TcpStream, address: SocketAddr, state: Arc<Mutex<Stat
             ApiKey::ListOffsets => reply(&header, &list_offsets(&mut state.lock().unwrap())),
             other => panic!("not served: {other:?}"),
         };
-        stream.write_all(&response.into_contiguous()).await.unwrap();
+        if stream.write_all(&response.into_contiguous()).await.is_err() {
+            return;
+        }
     }
 }
 
@@ -240,15 +250,20 @@ fn produce(request: &ProduceRequest, state: &mut State) -> Option<ProduceRespons
 
 fn append(batch: &RecordBatch, state: &mut State) -> ErrorCode {
     let header = *batch.header();
-    let next = state.sequences.entry(header.producer_id.0).or_insert(0);
-    if header.base_sequence < *next {
+    if state.max_batch_records.is_some_and(|most| header.last_sequence() - header.base_sequence >= most) {
+        return ErrorCode::MessageTooLarge;
+    }
+    let latest = state.sequences.entry(header.producer_id.0).or_default();
+    if latest.contains(&(header.base_sequence, header.last_sequence())) {
         state.duplicates_dropped += 1;
         return ErrorCode::None;
     }
-    if header.base_sequence > *next {
+    // Like Kafka, it accepts any sequence number from a producer that it does not know.
+    if latest.back().is_some_and(|(_, last)| header.base_sequence != last + 1) {
         return ErrorCode::OutOfOrderSequenceNumber;
     }
-    *next = header.last_sequence() + 1;
+    latest.push_back((header.base_sequence, header.last_sequence()));
+    latest.drain(..latest.len().saturating_sub(5));
     for record in batch.records() {
         state.log.push(String::from_utf8(record.unwrap().value.unwrap().to_vec()).unwrap());
     }

@@ -22,8 +22,10 @@ use raftsman_cli_support::kafka::{block_on, connect, report_unreachable};
 use raftsman_cli_support::output::complain;
 use raftsman_cli_support::signals::EndSignals;
 
-/// The maximum number of records in flight.
-const UNSETTLED: usize = 10_000;
+/// The memory that records without an outcome may take.
+const UNSETTLED_BYTES: usize = 32 << 20;
+/// What each of them takes besides its content.
+const OVERHEAD_BYTES: usize = 400;
 
 /// Runs the command until standard input ends or a signal arrives.
 pub fn run(arguments: &ProducerArguments) -> Result<ExitCode, Failure> {
@@ -88,13 +90,22 @@ pub struct Sender {
     producer: Producer,
     is_sync: bool,
     sent: usize,
-    unsettled: VecDeque<Delivery>,
+    /// Each with its size.
+    unsettled: VecDeque<(Delivery, usize)>,
+    unsettled_bytes: usize,
     failures: Failures,
 }
 
 impl Sender {
     pub fn new(producer: Producer, is_sync: bool) -> Sender {
-        Sender { producer, is_sync, sent: 0, unsettled: VecDeque::new(), failures: Failures::default() }
+        Sender {
+            producer,
+            is_sync,
+            sent: 0,
+            unsettled: VecDeque::new(),
+            unsettled_bytes: 0,
+            failures: Failures::default(),
+        }
     }
 
     pub fn sent(&self) -> usize {
@@ -102,11 +113,14 @@ impl Sender {
     }
 
     pub async fn send(&mut self, record: ProducerRecord) -> Result<(), Failure> {
-        self.unsettled.push_back(self.producer.send(record).await?);
+        let bytes = record.size_in_bytes() + OVERHEAD_BYTES;
+        self.unsettled.push_back((self.producer.send(record).await?, bytes));
+        self.unsettled_bytes += bytes;
         self.sent += 1;
-        if (self.is_sync || self.unsettled.len() > UNSETTLED)
-            && let Some(oldest) = self.unsettled.pop_front()
+        while (self.is_sync || self.unsettled_bytes > UNSETTLED_BYTES)
+            && let Some((oldest, bytes)) = self.unsettled.pop_front()
         {
+            self.unsettled_bytes -= bytes;
             self.failures.settle(oldest).await;
         }
         Ok(())
@@ -116,7 +130,7 @@ impl Sender {
     pub async fn finish(mut self, outcome: Result<ExitCode, Failure>) -> (usize, Result<ExitCode, Failure>) {
         // Closing sends the remaining records without waiting for linger.ms.
         self.producer.close().await;
-        for delivery in self.unsettled {
+        for (delivery, _) in self.unsettled {
             self.failures.settle(delivery).await;
         }
         let failed = self.failures.finish();

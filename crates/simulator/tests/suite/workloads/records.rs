@@ -94,7 +94,10 @@ impl Shared {
 
     async fn produce(self: Rc<Self>, client: Client) {
         let request_timeout = client.options().request_timeout;
-        let producer = Producer::new(client, ProducerOptions { request_timeout, ..ProducerOptions::default() });
+        // Small batches fill up, so that several of a partition are in flight.
+        let batch_bytes = choose(&[16_384, 500]);
+        let producer =
+            Producer::new(client, ProducerOptions { request_timeout, batch_bytes, ..ProducerOptions::default() });
         let mut deliveries = Vec::new();
         while !self.is_stopping.get() {
             let (partition, name) = (deliveries.len() as i32 % self.partitions, deliveries.len().to_string());
