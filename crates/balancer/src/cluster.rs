@@ -3,6 +3,8 @@ use std::sync::Arc;
 
 use raftsman_types::{BrokerId, PreferredRacks, Rates};
 
+use crate::traffic::MIN_AVERAGE;
+
 /// The input of a plan.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Cluster {
@@ -19,13 +21,20 @@ pub struct Cluster {
 pub struct Traffic {
     /// By the index of the partition. Idle ones may be missing.
     pub rates: BTreeMap<usize, Rates>,
-    /// The number of past periods that all brokers have observed.
+    /// The number of past periods that all brokers have observed. With 0, even the current rates may be too low,
+    /// and busy partitions keep their leaders.
     pub periods: usize,
     /// Whether the current rates suffice to change leaders. Otherwise that needs lasting traffic, as a copy does.
     pub follows_current: bool,
 }
 
 impl Cluster {
+    /// Whether there is enough traffic to matter, but it is unknown how much.
+    pub fn has_uncertain_traffic(&self) -> bool {
+        let total = || self.traffic.rates.values().map(|rates| rates.current() as f64).sum::<f64>();
+        self.traffic.periods == 0 && total() > MIN_AVERAGE
+    }
+
     /// The number of racks that these replicas are known to span.
     pub fn count_racks(&self, replicas: &[BrokerId]) -> usize {
         let holders = self.brokers.iter().filter(|broker| replicas.contains(&broker.id));

@@ -3,12 +3,10 @@
 use raftsman_types::TRAFFIC_PERIODS;
 
 use crate::placement::Placement;
-use crate::traffic::BrokerTraffic;
+use crate::traffic::{BrokerTraffic, MIN_FOR_HANDOVER};
 use crate::{Reason, Traffic};
 
-/// The least traffic for which a partition gets another leader, relative to that of the average broker.
-const MIN_FOR_HANDOVER: f64 = 0.001;
-/// The least traffic for which it is copied.
+/// The least traffic for which a partition is copied, relative to that of the average broker.
 const MIN_FOR_COPY: f64 = 0.01;
 /// How many of a broker's busiest partitions are tried in exchanges.
 const MAX_EXCHANGES: usize = 16;
@@ -18,9 +16,9 @@ const LASTING: usize = 1 + TRAFFIC_PERIODS;
 pub(crate) fn relieve(placement: &mut Placement<'_>, traffic: &Traffic) {
     let has_history = traffic.periods >= TRAFFIC_PERIODS;
     let for_leaders = match traffic.follows_current {
-        true => 1,
+        true if traffic.periods > 0 => 1,
         false if has_history => LASTING,
-        false => return,
+        _ => return,
     };
     while !placement.is_full() {
         let has_moved = hot(placement, for_leaders).into_iter().any(|from| hand_over(placement, from, for_leaders))

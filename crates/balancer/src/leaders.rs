@@ -66,7 +66,7 @@ fn path_to_fewer(
             for at in led[broker].iter().copied().filter(|at| !placement.partition(*at).is_pinned) {
                 for to in placement.successors(at) {
                     let is_new = to != from && reached[to].is_none();
-                    if is_new && !placement.traffic().is_harmed_by(placement.rates(at), broker, to) {
+                    if is_new && placement.keeps_traffic_even(at, broker, to) {
                         reached[to] = Some(Handover { partition: at, from: broker });
                         next.push(to);
                     }

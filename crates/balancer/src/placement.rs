@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_types::BrokerId;
 
-use crate::traffic::{BrokerTraffic, relative_rates};
+use crate::traffic::{BrokerTraffic, MIN_FOR_HANDOVER, relative_rates};
 use crate::{BrokerAvailability, Cluster, Move, Partition, Reason};
 
 /// What moving the average replica costs, in units of the gain. With 0.1, brokers end up within about
@@ -32,6 +32,7 @@ pub(crate) struct Placement<'a> {
     ranks: BTreeMap<usize, Vec<usize>>,
     rates: Vec<Vec<f64>>,
     traffic: BrokerTraffic,
+    is_traffic_uncertain: bool,
     average_bytes: f64,
     average_replicas: f64,
     /// For each changed partition: the number of its first change, and its strongest reason.
@@ -126,6 +127,7 @@ impl<'a> Placement<'a> {
             original: replicas.clone(),
             ranks: ranks(cluster, brokers.len()),
             traffic: BrokerTraffic::new(brokers.len(), &rates, replicas.iter().map(|all| all.first().copied())),
+            is_traffic_uncertain: cluster.has_uncertain_traffic(),
             rates,
             brokers,
             replicas,
@@ -263,7 +265,14 @@ impl<'a> Placement<'a> {
         let (leader, successor) = (self.leader_after(at, from, from), self.leader_after(at, from, to));
         self.keeps_racks(at, from, to)
             && self.rank(at, successor) <= self.rank(at, leader)
-            && !self.traffic.is_harmed_by(&self.rates[at], leader, successor)
+            && self.keeps_traffic_even(at, leader, successor)
+    }
+
+    /// Whether a partition can get another leader without making the traffic less even.
+    pub fn keeps_traffic_even(&self, at: usize, from: usize, to: usize) -> bool {
+        let rates = &self.rates[at];
+        let is_unknown = self.is_traffic_uncertain && rates.iter().any(|rate| *rate >= MIN_FOR_HANDOVER);
+        from == to || !(is_unknown || self.traffic.is_harmed_by(rates, from, to))
     }
 
     fn leader_after(&self, at: usize, from: usize, to: usize) -> usize {

@@ -7,6 +7,8 @@ use crate::placement::MIN_GAIN;
 
 /// The lower limit for the average, in bytes per second. No broker of a nearly idle cluster is hot.
 pub(crate) const MIN_AVERAGE: f64 = 50_000.0;
+/// The least traffic for which a partition gets another leader.
+pub(crate) const MIN_FOR_HANDOVER: f64 = 0.001;
 /// A broker with more traffic is relieved.
 pub(crate) const HOT: f64 = 1.15;
 /// A broker with no more traffic has its share. Noise between this and [`HOT`] changes nothing.
@@ -88,9 +90,7 @@ impl BrokerTraffic {
             let (less, more) = (self.0[from][at], self.0[to][at]);
             excess(less - rates[at]) + excess(more + rates[at]) - excess(less) - excess(more)
         };
-        from != to
-            && !rates.is_empty()
-            && (change(0) > MIN_GAIN || (0..rates.len()).map(change).sum::<f64>() > MIN_GAIN)
+        !rates.is_empty() && (change(0) > MIN_GAIN || (0..rates.len()).map(change).sum::<f64>() > MIN_GAIN)
     }
 }
 

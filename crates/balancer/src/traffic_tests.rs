@@ -59,11 +59,24 @@ fn leaders_alone_relieve_a_hot_broker_if_the_others_have_replicas() {
             true => HOT,
             false => COLD,
         });
-        (cluster.traffic.periods, cluster.traffic.follows_current) = (0, true);
+        (cluster.traffic.periods, cluster.traffic.follows_current) = (1, true);
         let moves = plan(&cluster).moves;
         let balanced = after(&cluster, &moves);
         assert!(peak(&cluster) > 1.4 && peak(&balanced) <= 1.2, "{hot} and {cold}: {}", peak(&balanced));
         assert_eq!((copies(&cluster, &moves), plan(&balanced).moves), (0, Vec::new()), "{hot} and {cold}");
+    }
+}
+
+#[test]
+fn a_broker_that_has_forgotten_its_traffic_undoes_no_relief() {
+    let mut cluster = even_cluster(3, 36, 3);
+    cluster.traffic = traffic(36, |at, _| if at % 3 == 0 && at < 12 { HOT } else { COLD });
+    let mut balanced = settle(cluster);
+    balanced.traffic = traffic(36, |at, _| if balanced.partitions[at].replicas[0].0 == 1 { COLD / 10 } else { COLD });
+    assert_ne!(plan(&balanced).moves, []);
+    for follows_current in [false, true] {
+        balanced.traffic = Traffic { periods: 0, follows_current, ..balanced.traffic };
+        assert_eq!(plan(&balanced).moves, []);
     }
 }
 

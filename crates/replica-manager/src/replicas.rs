@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use raftsman_env::sync::Mutex;
-use raftsman_types::{BrokerEpoch, BrokerId, TopicIdPartition};
+use raftsman_types::{BrokerEpoch, BrokerId, MonotonicTime, TopicIdPartition};
 
 use crate::CleanerConfig;
 use crate::bookkeeping::absent::AbsentReplicas;
@@ -48,6 +48,8 @@ pub(crate) struct Replicas {
     pub awaited: AwaitedReplicas,
     pub leaderless: LeaderlessLogs,
     pub clean_shutdown_epoch: BrokerEpoch,
+    /// When the broker lost what it knew of its replicas' traffic. `None` if it started without replicas.
+    pub restarted_at: Option<MonotonicTime>,
     pub drivers: Box<dyn Drivers>,
 }
 

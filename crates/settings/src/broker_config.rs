@@ -1,5 +1,5 @@
 use crate::protection::MissingProtection;
-use crate::row::{ConfigKey, ConfigUpdate, InvalidConfig};
+use crate::row::{ConfigKey, ConfigUpdate, InvalidConfig, Origin};
 use crate::syntax::Placeholder;
 use crate::topic_config::TopicConfig;
 use crate::{listener, retention};
@@ -48,6 +48,10 @@ impl DynamicBrokerConfig {
             }
             ConfigUpdate::NotYet if key.has_effect => Err(InvalidConfig::NotDynamicYet(name.to_owned())),
             ConfigUpdate::ClusterWide if scope == BrokerConfigScope::Broker => {
+                Err(InvalidConfig::ClusterWideOnly(name.to_owned()))
+            }
+            // Kafka's dynamic-only settings are rates of single brokers, and ours belong to the controller.
+            ConfigUpdate::OnlyRunning if key.origin == Origin::Raftsman && scope == BrokerConfigScope::Broker => {
                 Err(InvalidConfig::ClusterWideOnly(name.to_owned()))
             }
             // Without effect, but accepted as in files.

@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use raftsman_balancer::{Plan, Reason, plan};
+use raftsman_balancer::{Plan, Reason, hottest, plan};
 use raftsman_cli_support::failure::Failure;
 use raftsman_cli_support::output::{complain, count, say};
 use raftsman_client::{Client, ElectionType, Metadata};
@@ -107,7 +107,8 @@ fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments
         say!("\nThe cluster is balanced, except for partitions without a leader.");
         code = ExitCode::FAILURE;
     } else if planned.stuck.is_empty() {
-        say!("\nThe cluster is balanced.");
+        let is_uneven = survey.cluster.has_uncertain_traffic() || hottest(&survey.cluster, &[]).is_some();
+        say!("\nThe cluster is balanced{}.", if is_uneven { ", except for its traffic" } else { "" });
     }
     for id in &arguments.drain {
         let left = Vec::from_iter(planned.stuck.iter().filter(|stuck| stuck.broker == BrokerId(*id)));

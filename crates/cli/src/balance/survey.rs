@@ -34,6 +34,8 @@ pub struct ClusterSnapshot {
     pub disks: BTreeMap<BrokerId, Space>,
     /// The current traffic of each broker that has reported it.
     pub traffic: BTreeMap<BrokerId, Rates>,
+    /// The brokers that are demoted or in maintenance.
+    pub avoiding: BTreeSet<BrokerId>,
     /// How full disks may get, in percent.
     pub max_disk_usage: u64,
     /// `--min-replication-factor`, and the positions of the selected partitions with fewer replicas.
@@ -73,8 +75,16 @@ impl ClusterSnapshot {
         if let Some(factor) = arguments.min_replication_factor.map(usize::from) {
             found.below_factor = Some((factor, found.partitions_below(factor, &arguments.only_topics)?));
         }
-        found.add_preferred_racks(client).await?;
+        found.avoiding = registered.iter().filter(|it| it.avoids_leading).map(|it| BrokerId(it.node_id)).collect();
+        // A drain or a higher replication factor may need every broker.
+        if arguments.drain.is_empty() && found.below_factor.is_none() {
+            let is_present = |it: &&mut Broker| it.availability == BrokerAvailability::Present;
+            let avoiding =
+                found.cluster.brokers.iter_mut().filter(is_present).filter(|it| found.avoiding.contains(&it.id));
+            avoiding.for_each(|broker| broker.availability = BrokerAvailability::Impaired);
+        }
         found.add_traffic(client, &live).await;
+        found.add_preferred_racks(client).await?;
         Ok(found)
     }
 
@@ -86,6 +96,10 @@ impl ClusterSnapshot {
         let numbers = BTreeMap::from_iter(topics.map(|(at, partition)| (&*at.topic, partition.topic)));
         let names = Vec::from_iter(numbers.keys().copied());
         let values = client.topic_config(&names, topic::LEADER_PREFERRED_RACKS.name()).await?;
+        // Kafka, which reports no traffic, has no such setting either.
+        if values.len() < names.len() && !self.traffic.is_empty() {
+            complain!("WARN the plan may ignore leader.preferred.racks, which needs DescribeConfigs on all topics");
+        }
         let preferred = numbers.iter().filter_map(|(name, number)| Some((*number, values.get(*name)?)));
         self.cluster.preferred_racks =
             preferred.map(|(number, value)| (number, PreferredRacks::parse(value))).collect();
@@ -98,8 +112,11 @@ impl ClusterSnapshot {
             traffic.brokers.iter().map(|(id, partitions)| (BrokerId(*id), partitions.values().sum())).collect();
         let mut sums = traffic.partitions();
         let rates = self.partitions.iter().enumerate().filter_map(|(index, at)| Some((index, sums.remove(at)?)));
-        let (periods, follows_current) = (traffic.periods.unwrap_or(0), traffic.periods.is_some());
-        self.cluster.traffic = Traffic { rates: rates.collect(), periods, follows_current };
+        // The plan counts traffic for the preferred leaders, which is wrong while others stand in for them.
+        let leaders = BTreeSet::from_iter(self.cluster.partitions.iter().filter_map(|it| it.replicas.first()));
+        let all_lead = leaders.iter().all(|id| brokers.contains(&id.0) && !self.avoiding.contains(id));
+        let periods = if all_lead { traffic.periods(brokers) } else { 0 };
+        self.cluster.traffic = Traffic { rates: rates.collect(), periods, follows_current: true };
     }
 
     fn partitions_below(&self, factor: usize, topics: &[String]) -> Result<Vec<usize>, Failure> {
@@ -296,7 +313,8 @@ mod tests {
     #[test]
     fn brokers_are_what_the_cluster_says_of_them() {
         let metadata = metadata(&[1, 2, 3], &[&[1, 2], &[3, 9], &[1, 2]]);
-        let fenced = RegisteredBroker { node_id: 4, rack: Some("a".to_owned()), is_fenced: true };
+        let fenced =
+            RegisteredBroker { node_id: 4, rack: Some("a".to_owned()), is_fenced: true, avoids_leading: false };
         let cordoned = Disk { is_cordoned: true, ..disk(&[], 900) };
         let disks =
             [(1, vec![disk(&[(0, 50)], 900), disk(&[(2, 30)], 900)]), (2, vec![cordoned]), (3, vec![disk(&[], 0)])];

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftsman_balancer::{Broker, BrokerAvailability, Load, Move, Plan, Reason, Space, hottest, loads};
 use raftsman_cli_support::kafka::{Table, TableStyle};
 use raftsman_cli_support::output::{count, say};
-use raftsman_types::{BrokerId, TRAFFIC_PERIODS};
+use raftsman_types::BrokerId;
 
 use super::survey::ClusterSnapshot;
 use crate::units::{per_second, size};
@@ -53,19 +53,20 @@ pub fn show(survey: &ClusterSnapshot, plan: &Plan) {
 
 fn explain_traffic(survey: &ClusterSnapshot, plan: &Plan) {
     let cluster = &survey.cluster;
-    if !survey.traffic.is_empty() && !cluster.traffic.follows_current {
-        return say!("Traffic is not balanced, because a broker has not reported its own.");
+    if cluster.has_uncertain_traffic() {
+        return say!(
+            "Busy partitions keep their leaders until all brokers have reported their traffic for a minute, and none \
+             is down, demoted or in maintenance."
+        );
     }
-    let (before, after) = (hottest(cluster, &[]), hottest(cluster, &plan.moves));
-    if let Some((broker, percent)) = before.filter(|_| before != after) {
-        say!("Broker {broker} leads {percent}% more traffic than the average, and is relieved.");
-    }
-    if let Some((broker, percent)) = after {
-        let reason = match cluster.traffic.periods < TRAFFIC_PERIODS {
-            true => "Other leaders would not help, and replicas move only after all brokers have run for 11 minutes",
-            false => "No further move would have helped throughout the last 10 minutes",
-        };
-        say!("Broker {broker} keeps {percent}% more traffic than the average. {reason}.");
+    let Some((broker, percent)) = hottest(cluster, &[]) else { return };
+    say!("Broker {broker} leads {percent}% more traffic than the average.");
+    match hottest(cluster, &plan.moves) {
+        None => say!("The plan evens that out."),
+        Some((broker, percent)) => say!(
+            "After the plan, broker {broker} leads {percent}% more. Its partitions are too busy for their other \
+             replicas, prefer its rack, or lack the ten minutes of steady traffic that a copy needs."
+        ),
     }
 }
 
@@ -118,7 +119,8 @@ fn brokers(survey: &ClusterSnapshot, plan: &Plan) -> Table {
     let all = &survey.cluster.brokers;
     let (before, after) = (loads(&survey.cluster, &[]), loads(&survey.cluster, &plan.moves));
     let has_racks = all.iter().any(|broker| broker.rack.is_some());
-    let is_special = all.iter().any(|broker| broker.availability != BrokerAvailability::Present);
+    let is_special =
+        !survey.avoiding.is_empty() || all.iter().any(|broker| broker.availability != BrokerAvailability::Present);
     let has_traffic = !survey.traffic.is_empty();
     let columns = [
         ("BROKER", true),
@@ -153,6 +155,9 @@ fn broker_cells(survey: &ClusterSnapshot, broker: &Broker, (before, after): (&Lo
     });
     let traffic = survey.traffic.get(&broker.id);
     let state = match broker.availability {
+        BrokerAvailability::Present | BrokerAvailability::Impaired if survey.avoiding.contains(&broker.id) => {
+            "not leading"
+        }
         BrokerAvailability::Present => "",
         BrokerAvailability::Cordoned => "cordoned",
         BrokerAvailability::Impaired => "unknown",

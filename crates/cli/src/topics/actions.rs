@@ -216,8 +216,8 @@ async fn describe(client: &Client, name: &str, shows_all: bool, format: Format) 
     let traffic = client.traffic(&Vec::from_iter(in_sync), Some(name), 0).await;
     let sums = traffic.partitions();
     let partitions = topic.partitions.iter().map(|partition| {
-        let rates =
-            traffic.periods.and(partition.leader).map(|_| sums.get(&at(partition.index)).cloned().unwrap_or_default());
+        let is_known = traffic.periods(&partition.isr) > 0;
+        let rates = is_known.then(|| sums.get(&at(partition.index)).cloned().unwrap_or_default());
         let (written, read) = rates.map(|rates| (rates.written, rates.read)).unzip();
         json!({
             "partition": partition.index,

@@ -16,6 +16,8 @@ pub struct RegisteredBroker {
     pub rack: Option<String>,
     /// Whether the controller has fenced the broker.
     pub is_fenced: bool,
+    /// Whether it is demoted or in maintenance.
+    pub avoids_leading: bool,
 }
 
 /// An online log directory of a broker.
@@ -43,6 +45,7 @@ impl Client {
             node_id: b.broker_id,
             rack: b.rack.as_ref().map(ToString::to_string),
             is_fenced: b.is_fenced,
+            avoids_leading: b.demotion_reason.is_some() || response.nodes_in_maintenance.contains(&b.broker_id),
         });
         let mut brokers: Vec<RegisteredBroker> = broker.collect();
         brokers.sort_by_key(|broker| broker.node_id);

@@ -17,11 +17,16 @@ use crate::{Client, ClientError, Lane};
 pub struct ClusterTraffic {
     /// The partitions that are not idle, on each broker that has reported them.
     pub brokers: BTreeMap<i32, BTreeMap<TopicPartition, Rates>>,
-    /// The number of past periods that all brokers have observed. `None` if a broker has not reported its traffic.
-    pub periods: Option<usize>,
+    /// The number of past periods that each of them has observed since its last restart.
+    observed: BTreeMap<i32, usize>,
 }
 
 impl ClusterTraffic {
+    /// The number of past periods that all of these brokers have observed. With 0, their current rates are incomplete too.
+    pub fn periods(&self, brokers: &[i32]) -> usize {
+        brokers.iter().map(|id| self.observed.get(id).copied().unwrap_or(0)).min().unwrap_or(0)
+    }
+
     /// The sums over the brokers. Leaders change, and consumers may read from followers.
     pub fn partitions(&self) -> BTreeMap<&TopicPartition, Rates> {
         let mut sums = BTreeMap::<_, Rates>::new();
@@ -44,17 +49,16 @@ impl Client {
             let (client, request) = (self.clone(), request.clone());
             asked.spawn(async move { (id, client.traffic_of(id, &request).await) });
         }
-        let (mut traffic, mut observed) = (ClusterTraffic::default(), periods);
+        let mut traffic = ClusterTraffic::default();
         while let Some(outcome) = asked.join_next().await {
             match outcome {
                 Ok((id, Ok(Some((partitions, periods))))) => {
                     traffic.brokers.insert(id, partitions);
-                    observed = observed.min(periods);
+                    traffic.observed.insert(id, periods);
                 }
                 unknown => tracing::debug!("a broker's traffic is unknown: {unknown:?}"),
             }
         }
-        traffic.periods = (traffic.brokers.len() == brokers.len()).then_some(observed);
         traffic
     }
 

@@ -70,7 +70,6 @@ impl Balancer {
         let disk_limit = node::BALANCER_MAX_DISK_USAGE_PERCENT;
         BalancerStep::Plan(Box::new(PlanRequest {
             image: image.clone(),
-            file: file.clone(),
             absences: Absences { durations, timeout: timeout(image, file) },
             max_disk_usage: BalancerSettings::max_disk_usage(
                 image.cluster_setting(disk_limit).or(disk_limit.set_in(file)),

@@ -78,12 +78,7 @@ fn concurrent_moves_follow_the_cluster_size_but_are_limited_for_each_broker() {
         }
         switch_balancer(&mut bench, "true");
         for _ in 0..2 {
-            let request = PlanRequest {
-                image: bench.log.clone(),
-                absences: Absences::default(),
-                max_disk_usage: 95,
-                file: Default::default(),
-            };
+            let request = PlanRequest { image: bench.log.clone(), absences: Absences::default(), max_disk_usage: 95 };
             bench.step(Event::MovesPlanned(propose_moves(&request, &LoadFigures::default()).moves));
             bench.commit_all();
             assert_eq!(bench.log.balancer().moves.len(), expected, "{loaded} loaded and {empty} empty brokers");

@@ -136,7 +136,7 @@ impl<R: Rng> Actor<R> {
 
     /// For each of a broker's budgets, the failure of another broker that would fill it most.
     pub fn budget_forecasts(&self, broker: BrokerId) -> Vec<BudgetForecast> {
-        self.reports.received.memory.worst_cases((&self.applied, &self.config.settings.file), broker)
+        self.reports.received.memory.worst_cases(&self.applied, broker)
     }
 
     /// Stores the controllers' limits. A node that is also a running broker reports more exact ones in its heartbeats.

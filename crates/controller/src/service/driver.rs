@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftsman_env::runtime::{Handle, boxed};
-use raftsman_env::task::spawn_blocking;
 use raftsman_env::time::{BootInstant, Instant, sleep_until, system_time};
 use raftsman_metadata::BudgetForecast;
 use raftsman_metadata::{EntryOutcome, MetadataEntry, NodeLimits};
@@ -20,7 +19,7 @@ use crate::actor::{
     Actor, ActorConfig, Effect, Event, FinishedDecision, Incident, NotDecided, ProposalId, ProposalOutcome, RequestId,
     Severity,
 };
-use crate::decide::{Controllers, PlanRequest, Proposals, ProposedMove, Reply, Request, propose_moves};
+use crate::decide::{Controllers, PlanRequest, Proposals, ProposedMove, Reply, Request};
 use crate::heartbeat::{BrokerPosition, ProbeId, ProbeResult, SessionEvent, StreamId, probe_timeout};
 use crate::raft::{Binding, Dial, Proposal, Quorum, QuorumState, dial};
 
@@ -404,12 +403,7 @@ impl Driver {
         let loads = self.loads.clone();
         let done = self.done.clone();
         self.workers.background.spawn(boxed(async move {
-            let figures = loads.figures(&request).await;
-            let planned = spawn_blocking(move || propose_moves(&request, &figures)).await;
-            let Proposals { moves, reports } = planned.unwrap_or_else(|error| {
-                tracing::error!("the balancer made no plan: {error}");
-                Proposals::default()
-            });
+            let Proposals { moves, reports } = loads.plan(request).await;
             loads.status.set_repairs(reports);
             // Sending fails only during shutdown.
             let _ = done.send(TaskResult::Planned(moves));

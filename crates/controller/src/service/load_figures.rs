@@ -8,19 +8,21 @@ use std::time::Duration;
 use futures::future::join_all;
 use raftsman_balancer::{MAX_BYTES, Space};
 use raftsman_env::sync::Mutex;
-use raftsman_env::task::yield_now;
+use raftsman_env::task::{spawn_blocking, yield_now};
 use raftsman_env::time::{Instant, timeout};
 use raftsman_metadata::{BrokerRegistration, BrokerState, MetadataImage};
 use raftsman_net::{Exchange, ExpectedNode, Security};
 use raftsman_protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use raftsman_types::{ErrorCode, Rates, TRAFFIC_PERIODS, TopicIdPartition};
 
-use crate::decide::{LoadFigures, PlanRequest, RepairPhase, RepairReport};
+use crate::decide::{LoadFigures, MoveKind, PlanRequest, Proposals, RepairPhase, RepairReport, propose_moves};
 
 /// How long replica sizes are cached. Sizes change slowly, and brokers read them from many files.
 const VALID_FOR: Duration = Duration::from_secs(60);
 /// How long they are cached if a repair may be waiting for missing ones.
 const INCOMPLETE_VALID_FOR: Duration = Duration::from_secs(5);
+/// No move for evenness starts with older traffic, or it could undo what `raftsman balance` has just done.
+const TRAFFIC_VALID_FOR: Duration = Duration::from_secs(3);
 /// Longer than the time between two plans.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(25);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -84,9 +86,31 @@ impl LoadSurvey {
         LoadSurvey { security, last: Arc::default(), status: BalancerStatus::default() }
     }
 
+    /// Plans the next moves on a thread that may block.
+    pub async fn plan(&self, request: PlanRequest) -> Proposals {
+        let request = Arc::new(request);
+        let plan = || async {
+            let (figures, request) = (self.figures(&request).await, Arc::clone(&request));
+            spawn_blocking(move || propose_moves(&request, &figures)).await.unwrap_or_else(|error| {
+                tracing::error!("the balancer made no plan: {error}");
+                Proposals::default()
+            })
+        };
+        let proposals = plan().await;
+        let evens_out = proposals.moves.iter().any(|it| it.kind == MoveKind::Balance);
+        if evens_out && self.drop_outdated_traffic() { plan().await } else { proposals }
+    }
+
+    /// Drops the cached figures if they have traffic that may have changed since. Returns whether it did.
+    fn drop_outdated_traffic(&self) -> bool {
+        let is_outdated =
+            |(at, figures): &mut Surveyed| at.elapsed() > TRAFFIC_VALID_FOR && !figures.traffic.is_empty();
+        self.last.lock().take_if(is_outdated).is_some()
+    }
+
     /// Returns the replica sizes and disk usage of all brokers that respond. A partition's size is the size of its
     /// largest reported replica. Returns nothing if the plan does not depend on them.
-    pub async fn figures(&self, request: &PlanRequest) -> Arc<LoadFigures> {
+    async fn figures(&self, request: &PlanRequest) -> Arc<LoadFigures> {
         let (image, is_repairing) = (&request.image, request.has_lost_brokers());
         if !is_repairing && !image.balancer().is_enabled {
             return Arc::default();

@@ -65,6 +65,14 @@ fn a_rebalance_sorts_the_replicas_and_moves_the_leader_if_it_may() {
 }
 
 #[test]
+fn equal_racks_share_the_leaders_of_the_others() {
+    let mut world = world(ClusterSettings::default(), &[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2], &[3, 1, 2]]);
+    prefer(&mut world, "a+b");
+    world.run(&Request::RebalanceLeaders);
+    assert_eq!([0, 1, 2, 3].map(|index| world.partition("t", index).leader.unwrap().0), [1, 2, 1, 2]);
+}
+
+#[test]
 fn a_failover_takes_the_best_rack_but_health_comes_first() {
     for (is_stopping, leader) in [(false, 3), (true, 2)] {
         let mut world = world(ClusterSettings::default(), &[&[1, 2, 3], &[3, 1, 2]]);
@@ -77,8 +85,9 @@ fn a_failover_takes_the_best_rack_but_health_comes_first() {
 
 #[test]
 fn new_partitions_are_led_by_the_best_rack_that_runs() {
-    let file = [(PREFERRED.into(), "c".into())].into();
-    let mut world = world(ClusterSettings { file, ..ClusterSettings::default() }, &[&[1]]);
+    let mut world = world(ClusterSettings::default(), &[&[1]]);
+    let (resource, key, value) = (ConfigResource::cluster(), PREFERRED.into(), Some("c".into()));
+    world.image.replay_record(&MetadataRecord::SetConfig { resource, key, value });
     let leaders = |world: &mut World, name, configs: &[(&str, &str)]| {
         world.run(&world.create_topic(new_topic(name, 4, 2, configs), false));
         let mut leaders = [0, 1, 2, 3].map(|index| world.partition(name, index).leader.unwrap().0);

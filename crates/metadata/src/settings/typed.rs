@@ -3,7 +3,7 @@ use std::sync::Arc;
 use raftsman_settings::{Durability, OfGroup, OfTopic, SchemaValidation, Setting, Value, node, topic};
 use raftsman_types::{BrokerId, PreferredRacks, TopicIdPartition};
 
-use crate::{BrokerRegistration, ConfigResource, MetadataImage, StaticSettings};
+use crate::{BrokerRegistration, ConfigResource, MetadataImage};
 
 /// Typed getters for dynamic settings. Each returns `None` if there is no dynamic value, without falling back to
 /// server.properties or the default.
@@ -61,15 +61,8 @@ impl MetadataImage {
             .unwrap_or(file)
     }
 
-    /// The topic's `leader.preferred.racks`. `file` is the controller's server.properties.
-    pub fn preferred_racks(&self, topic: &str, file: &StaticSettings) -> PreferredRacks {
-        self.inherit_preferred_racks(self.topic_setting(topic, topic::LEADER_PREFERRED_RACKS), file)
-    }
-
-    /// Like [`MetadataImage::preferred_racks`], for a topic that has this value of its own.
-    pub fn inherit_preferred_racks(&self, own: Option<PreferredRacks>, file: &StaticSettings) -> PreferredRacks {
-        let default = node::LEADER_PREFERRED_RACKS;
-        own.or_else(|| self.cluster_setting(default)).or_else(|| default.set_in(file)).unwrap_or_default()
+    pub fn preferred_racks(&self, topic: &str) -> PreferredRacks {
+        self.topic_or_cluster(topic, topic::LEADER_PREFERRED_RACKS, node::LEADER_PREFERRED_RACKS).unwrap_or_default()
     }
 
     /// How well a broker's rack suits a leader. Less is better.

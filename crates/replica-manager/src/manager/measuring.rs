@@ -50,7 +50,8 @@ impl ReplicaManager {
             let at = |partition| TopicPartition { topic: Arc::clone(&topic), partition };
             all.extend(traffic.rates(now, periods).into_iter().map(|(partition, rates)| (at(partition), rates)));
         }
-        (all, TrafficMeter::complete_periods(core.now().since(core.started_at)).min(TRAFFIC_PERIODS))
+        let observed = self.inner.restarted_at.map(|at| TrafficMeter::complete_periods(core.now().since(at)));
+        (all, observed.unwrap_or(TRAFFIC_PERIODS).min(TRAFFIC_PERIODS))
     }
 
     /// Calls `visit` with the path and the flush duration histogram of each log directory.

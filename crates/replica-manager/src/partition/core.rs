@@ -66,7 +66,6 @@ pub(crate) struct Core {
     /// The same image as `image`, or `None` if no image has been applied under this broker's current registration.
     current: RwLock<Option<Arc<CurrentImage>>>,
     broker_epoch: AtomicI64,
-    pub started_at: MonotonicTime,
     pub clock: Arc<dyn Clock>,
     next_id: AtomicU64,
 }
@@ -98,7 +97,6 @@ impl Core {
             image: RwLock::default(),
             current: RwLock::default(),
             broker_epoch: AtomicI64::new(BrokerEpoch::NONE.0),
-            started_at: clock.monotonic(),
             clock,
             next_id: AtomicU64::new(1),
         }

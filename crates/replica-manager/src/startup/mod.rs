@@ -43,6 +43,7 @@ pub(crate) fn open(
     let core = Arc::new(Core::new(config, link, clock));
     let opened = replicas::open(&core, directories, &memory, drivers.has_threads())?;
     let inner = Arc::new(Replicas {
+        restarted_at: (!opened.partitions.is_empty()).then(|| core.now()),
         core,
         directories: LogDirectories::new(opened.directories, opened.unusable),
         partitions: Partitions::new(opened.partitions),

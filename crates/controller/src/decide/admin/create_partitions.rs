@@ -102,7 +102,7 @@ pub(super) fn plan(
         Ok((known.clone(), replicas))
     };
     let Some(assignments) = &topic.assignments else {
-        let racks = image.preferred_racks(&known.name, &context.settings.file);
+        let racks = image.preferred_racks(&known.name);
         let mut placement = Placement::new(image).within(&limits).preferring(&racks);
         if let Some(problem) = placement.problem(replication_factor) {
             return Err(rejection(ErrorCode::InvalidReplicationFactor, problem));

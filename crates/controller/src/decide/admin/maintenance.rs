@@ -159,7 +159,7 @@ fn obstacle(context: &DecisionContext<'_>, survey: &NodeSurvey, nodes: &Nodes) -
 /// 0 does so on purpose.
 fn exceeded_budget(context: &DecisionContext<'_>, nodes: &Nodes) -> Option<String> {
     context.image.brokers.keys().find_map(|broker| {
-        let forecasts = context.reports.memory().after_stop((context.image, &context.settings.file), nodes, *broker);
+        let forecasts = context.reports.memory().after_stop(context.image, nodes, *broker);
         let largest = forecasts.iter().filter(|it| it.limit > 0 && it.used > it.limit).max_by_key(|it| it.used)?;
         let (what, setting) = COORDINATOR_BUDGETS[largest.budget];
         let (used, limit) = (size(largest.used), size(largest.limit));

@@ -36,7 +36,7 @@ pub(super) fn plan(
     let limits = Limits::new(context, image);
     let replicas = if topic.assignments.is_empty() {
         let racks =
-            image.inherit_preferred_racks(topic::LEADER_PREFERRED_RACKS.set_in(&configs), &context.settings.file);
+            topic::LEADER_PREFERRED_RACKS.set_in(&configs).unwrap_or_else(|| image.preferred_racks(&topic.name));
         place(context, Placement::new(image).within(&limits).preferring(&racks), topic, *partitions_left, rng)?
     } else {
         manual_assignment(image, topic, *partitions_left)?

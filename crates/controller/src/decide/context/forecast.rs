@@ -3,13 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, ShardBytes, StaticSettings};
+use raftsman_metadata::{BudgetForecast, CoordinatorMemory, MetadataImage, ShardBytes};
 use raftsman_types::{BrokerId, TopicIdPartition};
 
 use super::Standing;
-
-/// The metadata, and the controller's server.properties.
-type View<'a> = (&'a MetadataImage, &'a StaticSettings);
 
 /// The last report of each broker.
 #[derive(Debug, Clone, Default)]
@@ -19,7 +16,7 @@ impl MemoryReports {
     /// The budgets of `broker` that would grow if the brokers in `all_stopped` stopped. A forecast names the first.
     pub fn after_stop(
         &self,
-        view: View<'_>,
+        image: &MetadataImage,
         all_stopped: &BTreeSet<BrokerId>,
         broker: BrokerId,
     ) -> Vec<BudgetForecast> {
@@ -27,7 +24,7 @@ impl MemoryReports {
         let mut added = ShardBytes::default();
         for (id, lost) in all_stopped.iter().filter_map(|id| Some((*id, self.0.get(id)?))) {
             for (at, bytes) in &lost.shards {
-                if successor(view, *at, id, all_stopped) == Some(broker) {
+                if successor(image, *at, id, all_stopped) == Some(broker) {
                     added.iter_mut().zip(bytes).for_each(|(sum, bytes)| *sum = sum.saturating_add(*bytes));
                 }
             }
@@ -42,10 +39,10 @@ impl MemoryReports {
     }
 
     /// For each budget of `broker`, the failure of another broker that would fill it most.
-    pub fn worst_cases(&self, view: View<'_>, broker: BrokerId) -> Vec<BudgetForecast> {
+    pub fn worst_cases(&self, image: &MetadataImage, broker: BrokerId) -> Vec<BudgetForecast> {
         let share = |forecast: &BudgetForecast| forecast.used as f64 / forecast.limit.max(1) as f64;
         let mut worst = BTreeMap::new();
-        for forecast in self.0.keys().flat_map(|stopped| self.after_stop(view, &[*stopped].into(), broker)) {
+        for forecast in self.0.keys().flat_map(|stopped| self.after_stop(image, &[*stopped].into(), broker)) {
             let known = worst.entry(forecast.budget).or_insert(forecast);
             if share(&forecast) > share(known) {
                 *known = forecast;
@@ -57,14 +54,14 @@ impl MemoryReports {
 
 /// The replica that an election would choose, unless a full disk or a broken link speaks against it.
 fn successor(
-    (image, file): View<'_>,
+    image: &MetadataImage,
     at: TopicIdPartition,
     leader: BrokerId,
     stopped: &BTreeSet<BrokerId>,
 ) -> Option<BrokerId> {
     // The report may precede a leader change.
     let partition = image.partition(at).filter(|partition| partition.leader == Some(leader))?;
-    let preferred = image.preferred_racks(&image.topic(at.topic_id)?.name, file);
+    let preferred = image.preferred_racks(&image.topic(at.topic_id)?.name);
     let others = partition.replicas.iter().copied().filter(|id| !stopped.contains(id));
     others
         .filter(|id| partition.isr.contains(id) && image.is_active(*id))

@@ -76,7 +76,7 @@ impl Standing {
         id: BrokerId,
     ) -> Standing {
         let has_just_recovered = (context.has_just_recovered)(id);
-        let preferred = draft.image().preferred_racks(&partition.0.name, &context.settings.file);
+        let preferred = draft.image().preferred_racks(&partition.0.name);
         Standing {
             is_stopping: (context.is_stopping)(id),
             has_just_recovered,

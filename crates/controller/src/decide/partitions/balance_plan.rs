@@ -6,7 +6,7 @@ use std::sync::Arc;
 use raftsman_balancer::{
     Broker, BrokerAvailability, Cluster, Move, Partition, Space, Stuck, Traffic, plan_relief, plan_repair, plan_step,
 };
-use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage, StaticSettings};
+use raftsman_metadata::{BrokerRegistration, Footprint, MetadataImage, PartitionImage};
 use raftsman_types::{BrokerId, PreferredRacks, Rates, TopicIdPartition, TopicPartition};
 
 use super::balance::{MoveKind, ProposedMove, is_fully_replicated, moves_under_way, moving_state};
@@ -83,8 +83,6 @@ pub struct PlanRequest {
     pub absences: Absences,
     /// In percent.
     pub max_disk_usage: u64,
-    /// The controller's server.properties.
-    pub file: StaticSettings,
 }
 
 impl PlanRequest {
@@ -160,13 +158,13 @@ struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new(PlanRequest { image, file, .. }: &'a PlanRequest, figures: &'a LoadFigures) -> Planner<'a> {
+    fn new(PlanRequest { image, .. }: &'a PlanRequest, figures: &'a LoadFigures) -> Planner<'a> {
         let mut partitions = Vec::new();
         for (number, topic) in image.topics.values().enumerate() {
             let at = |partition: &i32| TopicIdPartition { topic_id: topic.id, partition: *partition };
             partitions.extend(topic.partitions.iter().map(|(partition, state)| (number, at(partition), state)));
         }
-        let preferred_racks = image.topics.values().map(|topic| image.preferred_racks(&topic.name, file)).enumerate();
+        let preferred_racks = image.topics.values().map(|topic| image.preferred_racks(&topic.name)).enumerate();
         Planner { image, figures, preferred_racks: preferred_racks.collect(), partitions }
     }
 

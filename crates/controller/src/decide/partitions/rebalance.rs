@@ -3,7 +3,7 @@
 //! Kafka's tools take a partition's first replica for its preferred leader. So `leader.preferred.racks` sorts the
 //! replicas, instead of changing what preferred means.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftsman_metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use raftsman_types::BrokerId;
@@ -53,14 +53,26 @@ pub(in crate::decide) fn rebalance(context: &DecisionContext<'_>) -> Decision<()
 
 fn sort_by_rack(context: &DecisionContext<'_>, draft: &mut Draft) {
     let image = context.image;
-    let preferences = image.topics.values().map(|it| (it, image.preferred_racks(&it.name, &context.settings.file)));
+    let preferences = image.topics.values().map(|it| (it, image.preferred_racks(&it.name)));
+    let preferences = Vec::from_iter(preferences.filter(|(_, racks)| !racks.is_empty()));
+    let mut led = BTreeMap::<BrokerId, usize>::new();
+    let partitions = preferences.iter().flat_map(|(topic, _)| topic.partitions.values());
+    partitions.filter_map(|partition| partition.preferred_replica()).for_each(|id| *led.entry(id).or_default() += 1);
     let mut sorted = 0;
-    for (topic, racks) in preferences.filter(|(_, racks)| !racks.is_empty()) {
+    for (topic, racks) in preferences {
         for (index, before) in topic.partitions.iter().filter(|(_, partition)| !partition.is_moving()) {
             let mut replicas = before.replicas.clone();
             replicas.sort_by_key(|id| image.rack_rank(&racks, *id));
             if replicas == before.replicas {
                 continue;
+            }
+            // Equal racks share the leaders that they take from the others.
+            if replicas[0] != before.replicas[0] {
+                let order = |id: BrokerId| (image.rack_rank(&racks, id), led.get(&id));
+                let leader = (0..replicas.len()).min_by_key(|at| order(replicas[*at])).unwrap_or(0);
+                replicas.swap(0, leader);
+                led.entry(before.replicas[0]).and_modify(|count| *count -= 1);
+                *led.entry(replicas[0]).or_default() += 1;
             }
             if let Some(change) =
                 change_between(topic, *index, before, &start_reassignment(image, topic, before, &replicas))

@@ -24,8 +24,8 @@ settings! {
     UNCLEAN_LEADER_ELECTION_INTERVAL_MS: i64 = "unclean.leader.election.interval.ms",
         long(1), "300000", AtStart, Idle WhereSet, Kafka;
         "Interval between checks for partitions that need an unclean election."
-    LEADER_PREFERRED_RACKS: PreferredRacks = "leader.preferred.racks", LIST, "", ClusterWide, Live WhereSet, Raftsman;
-        "Default for the topic setting leader.preferred.racks. It also applies to the internal topics."
+    LEADER_PREFERRED_RACKS: PreferredRacks = "leader.preferred.racks", LIST, "", OnlyRunning, Live WhereSet, Raftsman;
+        "Cluster-wide default for the topic setting leader.preferred.racks. It also applies to the internal topics."
     COMPRESSION_TYPE: String = "compression.type", CODEC, "producer", Running, Live, Kafka;
         "Default compression codec of topics. The value producer retains the producer's codec."
     COMPRESSION_GZIP_LEVEL: i32 = "compression.gzip.level", int_to(-1, 9), "-1", Running, Live, Kafka;

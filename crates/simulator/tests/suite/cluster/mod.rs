@@ -16,7 +16,7 @@ use std::time::Duration;
 use raftsman_client::{Client, ClientOptions, NewTopic};
 use raftsman_env::task::JoinHandle;
 use raftsman_env::time::sleep;
-use raftsman_metadata::{MetadataImage, StaticSettings};
+use raftsman_metadata::MetadataImage;
 use raftsman_sim_env::{Process, choose, millis, uptime};
 
 pub use self::disk::Mount;
@@ -170,7 +170,7 @@ impl Cluster {
     pub async fn expect_preferred_leaders(&self) {
         let is_settled = |image: &MetadataImage| {
             image.topics.values().all(|topic| {
-                let racks = image.preferred_racks(&topic.name, &StaticSettings::new());
+                let racks = image.preferred_racks(&topic.name);
                 topic.partitions.values().all(|it| {
                     let is_sorted = it.replicas.is_sorted_by_key(|id| image.rack_rank(&racks, *id));
                     is_sorted && !it.is_moving() && it.leader == it.preferred_replica()
