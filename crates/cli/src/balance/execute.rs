@@ -107,8 +107,12 @@ fn finish(survey: &ClusterSnapshot, planned: &Plan, arguments: &BalanceArguments
         say!("\nThe cluster is balanced, except for partitions without a leader.");
         code = ExitCode::FAILURE;
     } else if planned.stuck.is_empty() {
-        let is_uneven = survey.cluster.has_uncertain_traffic() || hottest(&survey.cluster, &[]).is_some();
-        say!("\nThe cluster is balanced{}.", if is_uneven { ", except for its traffic" } else { "" });
+        let exception = match hottest(&survey.cluster, &[]) {
+            _ if survey.cluster.has_uncertain_traffic() => ", but its traffic could not be considered",
+            Some(_) => ", except for its traffic",
+            None => "",
+        };
+        say!("\nThe cluster is balanced{exception}.");
     }
     for id in &arguments.drain {
         let left = Vec::from_iter(planned.stuck.iter().filter(|stuck| stuck.broker == BrokerId(*id)));

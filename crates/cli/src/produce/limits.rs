@@ -46,6 +46,11 @@ impl Limits {
         Ok(())
     }
 
+    /// The largest `batch.size` whose batches the topic accepts. That setting counts no batch header.
+    pub fn max_batch_bytes(&self) -> usize {
+        self.max_message_bytes - self.max_message_bytes / 32
+    }
+
     /// Fails if the next retention check could delete the record. Warns once if the retention is unknown.
     pub fn check_age(&mut self, record: &ProducerRecord, now_ms: i64) -> Result<(), String> {
         let Some(age_ms) = record.timestamp_ms.filter(|ms| *ms >= 0).map(|ms| now_ms - ms) else { return Ok(()) };

@@ -170,6 +170,7 @@ async fn write(
     }
     arguments.encoding.check(schemas.schema(Part::Value))?;
     let limits = limits(arguments, &inputs, client, &options).await?;
+    let options = ProducerOptions { batch_bytes: options.batch_bytes.min(limits.max_batch_bytes()), ..options };
     let schedule = arguments.schedule.for_topic(client, topic).await?;
     let mut reader = Reader { text_fields: schemas.text_fields(), ..arguments.reader.clone() };
     reader.null_marker = reader.null_marker.or(arguments.tombstone.then(|| "null".to_owned()));
@@ -269,6 +270,7 @@ impl Run<'_> {
                         exit_code = Some(signal.exit_code);
                         continue;
                     }
+                    never = sender.report_failures() => match never {},
                 },
             };
             if draft.is_aborted {

@@ -101,11 +101,9 @@ impl LoadSurvey {
         if evens_out && self.drop_outdated_traffic() { plan().await } else { proposals }
     }
 
-    /// Drops the cached figures if they have traffic that may have changed since. Returns whether it did.
+    /// Drops the cached figures if the traffic may have changed since. Returns whether it did.
     fn drop_outdated_traffic(&self) -> bool {
-        let is_outdated =
-            |(at, figures): &mut Surveyed| at.elapsed() > TRAFFIC_VALID_FOR && !figures.traffic.is_empty();
-        self.last.lock().take_if(is_outdated).is_some()
+        self.last.lock().take_if(|(at, _)| at.elapsed() > TRAFFIC_VALID_FOR).is_some()
     }
 
     /// Returns the replica sizes and disk usage of all brokers that respond. A partition's size is the size of its

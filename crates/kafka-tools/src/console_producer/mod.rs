@@ -6,10 +6,11 @@ mod input;
 mod line_reader;
 
 use std::collections::VecDeque;
+use std::convert::Infallible;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use raftsman_client::{Delivery, Producer, ProducerRecord};
+use raftsman_client::{Acked, ClientError, Delivery, Producer, ProducerRecord};
 use raftsman_types::ErrorCode;
 
 pub use arguments::ProducerArguments;
@@ -70,6 +71,7 @@ async fn send_lines(
                 exit_code = Some(signal.exit_code);
                 continue;
             }
+            never = sender.report_failures() => match never {},
         };
         let Some(line) = line else { break };
         let line = line.map_err(Failure::system("cannot read standard input"))?;
@@ -117,13 +119,27 @@ impl Sender {
         self.unsettled.push_back((self.producer.send(record).await?, bytes));
         self.unsettled_bytes += bytes;
         self.sent += 1;
-        while (self.is_sync || self.unsettled_bytes > UNSETTLED_BYTES)
-            && let Some((oldest, bytes)) = self.unsettled.pop_front()
-        {
-            self.unsettled_bytes -= bytes;
-            self.failures.settle(oldest).await;
+        while !self.unsettled.is_empty() && (self.is_sync || self.unsettled_bytes > UNSETTLED_BYTES) {
+            self.settle_oldest().await;
         }
         Ok(())
+    }
+
+    /// Reports failed records as soon as they fail, and never returns. Run it while waiting for input, which may pause
+    /// for hours.
+    pub async fn report_failures(&mut self) -> Infallible {
+        while !self.unsettled.is_empty() {
+            self.settle_oldest().await;
+        }
+        std::future::pending().await
+    }
+
+    /// May be cancelled.
+    async fn settle_oldest(&mut self) {
+        let Some((delivery, bytes)) = self.unsettled.front_mut() else { return };
+        self.failures.note(delivery.await);
+        self.unsettled_bytes -= *bytes;
+        self.unsettled.pop_front();
     }
 
     /// Waits for all records. Returns the number of written ones even if `outcome` is a failure.
@@ -131,7 +147,7 @@ impl Sender {
         // Closing sends the remaining records without waiting for linger.ms.
         self.producer.close().await;
         for (delivery, _) in self.unsettled {
-            self.failures.settle(delivery).await;
+            self.failures.note(delivery.await);
         }
         let failed = self.failures.finish();
         // Kafka's tool exits with 0 here, but scripts need to know that records were not written.
@@ -148,8 +164,8 @@ struct Failures {
 }
 
 impl Failures {
-    async fn settle(&mut self, delivery: Delivery) {
-        let Err(error) = delivery.await else { return };
+    fn note(&mut self, outcome: Result<Acked, ClientError>) {
+        let Err(error) = outcome else { return };
         self.count += 1;
         let remedy = match error.code() {
             Some(ErrorCode::MessageTooLarge) => "; max.message.bytes of the topic sets the limit",

@@ -19,7 +19,8 @@ fn every_row_of_the_table_is_valid() {
         assert!(names.insert(key.name), "{} is in the table twice", key.name);
         let is_of_topics = TopicConfig::defaulted_by(key.name).is_some();
         let changes = matches!(key.update, ConfigUpdate::Running | ConfigUpdate::ClusterWide);
-        assert!(changes || !is_of_topics, "{}: topics follow their defaults at once", key.name);
+        let follows = changes || key.update == ConfigUpdate::OnlyRunning;
+        assert!(follows || !is_of_topics, "{}: topics follow their defaults at once", key.name);
         assert!(!changes || key.has_effect || is_of_topics, "{}: a change that does nothing", key.name);
     }
     assert!(TopicConfig::KEYS.windows(2).all(|pair| pair[0].name < pair[1].name));
