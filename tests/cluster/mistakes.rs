@@ -1,6 +1,7 @@
 //! The mistakes that beginners make most often: each is reported with its cause and its remedy, or
 //! just works.
 
+use std::io::Write;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::Stdio;
@@ -322,4 +323,20 @@ fn node_with_mistakes(directory: &Path) -> (RunningCommand, Placeholders) {
         ("file", path),
     ];
     (node, Placeholders(placeholders.into()))
+}
+
+#[test]
+fn a_rejected_line_is_reported_while_its_pipe_is_open() {
+    let cluster = ProcessCluster::start(&ClusterOptions::new(1, &[]));
+    cluster.tools().run("topics", &["create", "small", "-c", "max.message.bytes=1000"]).expect("a topic");
+    for words in [&["produce", "small"][..], &["kafka-console-producer", "--topic", "small"]] {
+        let (input, mut lines) = std::io::pipe().expect("a pipe can be made");
+        let servers = cluster.bootstrap_servers();
+        let words = [words, &["--bootstrap-server", &servers]].concat();
+        let mut command = RunningCommand::start(&words, |command| _ = command.stdin(input));
+        writeln!(lines, "{}", "x".repeat(2_000)).expect("the command reads");
+        command.wait_for("the error", WAIT_TIMEOUT, |output| output.contains("max.message.bytes").then_some(()));
+        drop(lines);
+        assert!(!command.wait(WAIT_TIMEOUT).success());
+    }
 }
