@@ -82,7 +82,7 @@ pub struct SnapshotDraft {
     storage: LogStorage,
     generation: u64,
     prefix: SegmentPrefix,
-    batches: Arc<dyn File>,
+    batches: Option<Arc<dyn File>>,
     producers: Vec<u8>,
     temporary: Option<PathBuf>,
 }
@@ -93,7 +93,7 @@ impl SnapshotDraft {
     /// # Errors
     /// An I/O error. Unless it is transient, the log must be opened again, because a sync may have failed.
     pub fn write(&mut self) -> Result<(), LogError> {
-        let Some(prefix) = self.prefix.complete(&self.storage, Arc::clone(&self.batches))? else { return Ok(()) };
+        let Some(prefix) = self.prefix.complete(&self.storage, self.batches.take())? else { return Ok(()) };
         let mut content = vec![VERSION];
         prefix.encode(&mut content);
         content.append(&mut self.producers);
@@ -145,7 +145,7 @@ impl Log {
         let (storage, end) = (self.storage.clone(), self.log_end_offset);
         let active = self.active();
         let described = active.prefix(&storage, end).and_then(|prefix| {
-            Ok((prefix, active.file(&storage)?, active.transactions.seal(&storage, active.base_offset)?))
+            Ok((prefix, active.file_if_open(), active.transactions.seal(&storage, active.base_offset)?))
         });
         let (prefix, batches, seal) = self.take_offline_unless_transient(described)?;
         let producers = encode_snapshot(&self.producers, end, seal);

@@ -1,7 +1,6 @@
 //! The beginning of a segment that crash recovery need not read, because checksums show that it has not changed.
 
 use std::io::ErrorKind;
-use std::path::Path;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut};
@@ -34,12 +33,12 @@ pub(crate) struct SegmentPrefix {
 
 impl SegmentPrefix {
     /// Adds the checksums, and syncs the index files. The batches must be in the segment file. Returns `None` if a file
-    /// has changed since [`Segment::prefix`]. `batches` is the log's own handle, because opening another one would end
-    /// the zero-copy reads of what the segment holds.
+    /// has changed since [`Segment::prefix`]. `batches` is the log's own handle, if it has one, because opening another
+    /// would end the zero-copy reads of what the segment holds.
     pub(crate) fn complete(
         self,
         storage: &LogStorage,
-        batches: Arc<dyn File>,
+        batches: Option<Arc<dyn File>>,
     ) -> Result<Option<SegmentPrefix>, StorageError> {
         for path in Segment::unread(storage, self.base_offset, 0, WallTime(0)).index_paths(storage) {
             match storage.fs.open(&path, OpenMode::Read) {
@@ -48,24 +47,26 @@ impl SegmentPrefix {
             }
         }
         let checksums = self.read_indexes(storage)?.map(|indexes| indexes.map(|bytes| crc32c(&bytes)));
-        let both = checksums.zip(self.read_tail_checksum(storage, |_| Ok(batches))?);
+        let both = checksums.zip(self.read_tail_checksum(storage, batches)?);
         Ok(both.map(|(index_checksums, tail_checksum)| SegmentPrefix { index_checksums, tail_checksum, ..self }))
     }
 
     /// Returns whether the segment file still has the prefix's last batches in their place.
     pub(crate) fn matches_batches(&self, storage: &LogStorage) -> Result<bool, StorageError> {
-        let open = |path: &Path| storage.fs.open(path, OpenMode::Read).context("open", path);
-        Ok(self.read_tail_checksum(storage, open)? == Some(self.tail_checksum))
+        Ok(self.read_tail_checksum(storage, None)? == Some(self.tail_checksum))
     }
 
     fn read_tail_checksum(
         &self,
         storage: &LogStorage,
-        open: impl FnOnce(&Path) -> Result<Arc<dyn File>, StorageError>,
+        handle: Option<Arc<dyn File>>,
     ) -> Result<Option<u32>, StorageError> {
         let path = Segment::log_path(storage, self.base_offset);
         let read = || {
-            let file = open(&path)?;
+            let file = match handle {
+                Some(file) if storage.fs.exists(&path).context("check", &path)? => file,
+                _ => storage.fs.open(&path, OpenMode::Read).context("open", &path)?,
+            };
             if file.length().context("read", &path)? < self.size {
                 return Ok(None);
             }
@@ -122,6 +123,10 @@ impl SegmentPrefix {
 }
 
 impl Segment {
+    pub(crate) fn file_if_open(&self) -> Option<Arc<dyn File>> {
+        self.file.if_open()
+    }
+
     /// Writes the buffered index entries, and describes the whole segment, which ends at offset `end`. The result has
     /// no checksums until [`SegmentPrefix::complete`].
     pub(crate) fn prefix(&mut self, storage: &LogStorage, end: Offset) -> Result<SegmentPrefix, StorageError> {

@@ -150,6 +150,19 @@ fn written_batches_stay_pinned_across_a_recovery_snapshot_and_a_roll() {
 }
 
 #[test]
+fn a_removed_segment_gets_no_recovery_snapshot_and_its_log_stays_online() {
+    for is_closed in [false, true] {
+        let mut rig = Rig::with(&[200_000]);
+        assert!(!is_closed || rig.log.release_files());
+        std::fs::remove_file(rig.directory.path().join("t-0/00000000000000000000.log")).expect("removed");
+        let mut draft = rig.log.begin_recovery_snapshot().expect("begun").expect("the log has batches");
+        draft.write().expect("skipped");
+        rig.log.install_recovery_snapshot(&mut draft).expect("the log is online");
+        assert!(!rig.directory.path().join("t-0/recovery-snapshot").exists());
+    }
+}
+
+#[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux: zero-copy reads")]
 fn written_batches_are_pinned_until_their_file_is_closed() {
     // The test needs a log whose first read is zero-copy. The kernel may evict a page at any time and so prevent that,
