@@ -71,7 +71,7 @@ fn replicas_are_spread_and_brokers_are_emptied_and_filled() {
     wait_until_held(&tools, [(1, 12), (2, 12), (3, 0)]);
 
     let done = balance(&tools, &["--execute", "--throttle", "50MB"]);
-    assert!(done.contains("The cluster is balanced"), "{done}");
+    assert!(done.contains("The cluster is balanced."), "{done}");
     wait_until_held(&tools, [(1, 8), (2, 8), (3, 8)]);
     wait_until("the limits to go", WAIT_TIMEOUT, || limits(&tools).is_empty());
     wait_until("nothing to be left to move", WAIT_TIMEOUT, || balance(&tools, &[]).contains("Nothing has to move."));
